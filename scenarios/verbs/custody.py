@@ -1,4 +1,10 @@
-"""Works out which accounts the planned moves open for an investor, and which one its name means."""
+"""Works out which accounts the planned moves open for an investor, and which one its name means.
+
+Only a move of the investor or of its current custodian changes the name, and only if the plan gives
+the new custodian a licence. Suppose that Ann has moved from Exchange A to Bank B. A later move of
+Exchange A's customers to Bank C takes her leftovers to ``ann/bank-c``, but ``ann`` still means
+``ann/bank-b``. A second account at one custodian ends in ``-2``.
+"""
 
 from __future__ import annotations
 

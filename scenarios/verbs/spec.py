@@ -78,35 +78,57 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     at: Time | None = None
     """When the verb begins. Left out: after the verb above it, or early on the first day."""
     issue: str | None = None
-    """The amount of a bond, bill, commodity or currency to create. The vault attests the
-    reserves that a commodity needs, unless a workload attests them."""
+    """The amount of debt, a commodity or cash to create. Debt is sold in an offer that settles at
+    once, and takes orders only through the buyer's firm; if other orders take a share, the step
+    fails with ``E_AMOUNT``. The buyer pays ``price`` plus accrued interest. A commodity or cash is
+    minted without payment. The vault attests a commodity's reserves, unless a workload attests
+    them. Example: ``{ issue = "1000 USD BOND", to = "alice" }``,
+    ``{ issue = "5 oz GOLD", to = "alice" }``"""
     pay: str | None = None
-    """The amount of any asset to transfer."""
+    """The amount of any asset to transfer, without queueing. Example:
+    ``{ pay = "10 USD", from = "alice", to = "bob" }``"""
     sell: str | None = None
-    """The amount to deliver against payment."""
+    """The amount of an asset to deliver against payment. Example:
+    ``{ sell = "1 oz GOLD", from = "alice", to = "bob", for = "99 USD" }``"""
     redeem: str | None = None
-    """The amount of a commodity or currency to withdraw from the ledger."""
+    """The amount of a commodity or cash to withdraw from the ledger. Debt is repaid by the
+    ``coupons`` workload instead. Example: ``{ redeem = "1 oz GOLD", from = "bob" }``"""
     freeze: str | None = None
-    """The party or account to freeze."""
+    """The party or account to freeze, by order of the central bank. Example:
+    ``{ freeze = "bob" }``"""
     unfreeze: str | None = None
-    """The party or account to release from a ``freeze``."""
+    """The party or account to release from a ``freeze``. Example: ``{ unfreeze = "bob" }``"""
     restrict: str | None = None
-    """The series whose limits on holders change. A limit that is left out stays."""
+    """The series whose limits on holders change. A limit that is left out stays, and ``"none"``
+    lifts one. The verb needs rules version 10. In the dashboard and the test kit, it first upgrades
+    older rules, and warns if other rules change too. Example:
+    ``{ restrict = "BOND", max_abroad = "20%" }``"""
     onboard: Name | None = None
-    """The id of the party to register."""
+    """The id of the party to register. For an investor, the custodian in ``by`` does so, and opens
+    ``ID/cash``. With ``as``, the party is an ``exchange``, ``bank`` or ``registrar``; a bank also
+    opens ``ID/cash``. Example: ``{ onboard = "ann", by = "bank-a", country = "AE" }``,
+    ``{ onboard = "east", as = "exchange" }``"""
     license: str | None = None
-    """The exchange to license, or to reinstate after a ``suspend``."""
+    """The exchange to license, or to reinstate after a ``suspend``. The verb completes the missing
+    stages of the licence, which need a registrar, and opens the exchange's first account.
+    ``as = "noc"`` grants only a no-objection certificate. Example: ``{ license = "east" }``"""
     suspend: str | None = None
-    """The exchange whose licence is suspended."""
+    """The exchange whose licence is suspended. That stops its business and that of its customers,
+    but its validator goes on voting. Example: ``{ suspend = "east" }``"""
     revoke: str | None = None
-    """The exchange that loses its licence for good, and its seat once four others have one."""
+    """The exchange that loses its licence for good, and its seat once four others have one. If it
+    has only a no-objection certificate, that lapses for good. Example: ``{ revoke = "east" }``"""
     move: str | None = None
-    """The investor, or the bank or exchange whose customers all go to the custodian ``to``. With
-    ``by``, the licensor orders the transfers, and the customers send nothing."""
+    """The investor that goes to the custodian ``to``, or the bank or exchange whose customers all
+    do. With ``by``, the licensor orders the transfers, so the customers send nothing, and may be
+    absent. Example: ``{ move = "east", to = "bank-a" }``"""
     admit: Name | None = None
-    """The party, observer or new name that becomes a validator."""
+    """The party, observer or new name that becomes a validator, even without a licence. The
+    licensor first registers a new name. Example: ``{ admit = "east", city = "dubai" }``"""
     expel: str | None = None
-    """The validator that loses its seat."""
+    """The validator that loses its seat. Its node still follows the chain, and can be admitted
+    again. The verb ends when the change is in force, some blocks later. Four validators must
+    remain, or it fails with ``E_QUORUM``. Example: ``{ expel = "east" }``"""
     from_: _Party | None = None
     """The party or account that gives the amount."""
     to: _Party | None = None
@@ -121,9 +143,12 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     price: Price | None = None
     """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in
     the home currency, which counts towards the cap; nothing is paid. Left out: the series' price,
-    or else the face value of debt."""
+    or else the face value of debt. A commodity has one price a day, so a workload's price overrides
+    the verb's."""
     rate: Percent | None = None
-    """In place of ``price``, for a series that is bid in yields or coupon rates."""
+    """In place of ``price``, for a series that is bid in yields or coupon rates. The buyer must be
+    a bank, which bids in an auction. If the verb is late, it is priced for the day on which that
+    auction opens."""
     max_abroad: _Share | None = None
     """The percentage that owners abroad may hold, or ``none``."""
     max_share: _Share | None = None
@@ -133,7 +158,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     hold_days: Annotated[HoldDays | Literal["none"], _NUMBER_OR_NONE] | None = None
     """The calendar days before an investor may resell, from 1 to 3,660: ``30`` or ``"30d"``."""
     by: _Party | None = None
-    """The authority, custodian or validator that acts. Left out: the first that may."""
+    """The authority, custodian or validator that acts. Left out: the first that may. For licences
+    and registrations, that is the licensor. For ``admit`` and ``expel``, it is the first other
+    validator; if that is cut off, repeat the verb with another ``by``."""
     as_: str | None = None
     """The role of a new party (left out: ``investor``), or a licence: ``noc`` or ``full``."""
     country: Country | None = None
@@ -141,7 +168,11 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     city: str | None = None
     """The city of a new client or node."""
     reference: Annotated[Reference, Placeholder("TEXT")] | None = None
-    """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
+    """The idempotency key of the verb. A repetition does nothing and has the first outcome, even a
+    failure; a different verb with the same key fails with ``E_DUP``. The key belongs to the party
+    in ``from``, or else to the authority or issuer that acts. If the central bank sends for that
+    party, the ledger stores it as ``PARTY/REFERENCE``. A verb with a key has only one attempt, so
+    it waits up to 24 hours for money from an absent party."""
     travel_data: Annotated[str, msgspec.Meta(min_length=1), Placeholder("TEXT")] | None = None
     """The payer's and payee's details, which the travel rule requires for a large payment between
     exchanges. Only their SHA-256 hash goes on the ledger, so include a salt."""

@@ -173,7 +173,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """The business days from the auction to its settlement (2 means T+2). Left out: 1."""
     repeat: Repeat | None = None
     """Repeats the auction, as in ``{ count = 13 }``. The later auctions and their series are
-    numbered copies, such as ``BILL-02``."""
+    numbered copies, such as ``BILL-02``. Define the first series in ``genesis.series``; the copies
+    have its terms. All auctions settle on the weekday of the first settlement, or on the next
+    business day if that is a holiday. So begin in a week without a holiday."""
     copy_of: str | None = None
     """In a copy that ``repeat`` made: the id of the original auction. chainsim sets this field
     itself, for use in messages."""

@@ -368,7 +368,11 @@ class Workload(
 
 
 def size_problems(path: str, body: AnyBody, remedy: str) -> Iterator[ScenarioError]:
-    """Report a transaction that is too large for a request; validators would ignore it."""
+    """Report a transaction that is too large for a request; validators would ignore it.
+
+    The limit of 65,536 bytes allows an auction about 1,700 winning bids, and a vault about 1,400
+    metal bars.
+    """
     if len(Transaction(body).encode()) > MAX_OPERATION_BYTES:
         limit = f"exceeds the limit of {MAX_OPERATION_BYTES:,} bytes"
         yield ScenarioError(path, f"{TYPES[type(body)]} {limit}; {remedy}", only_new_runs=True)

@@ -28,7 +28,14 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     """Pays coupons and redemptions when due. The first business day begins at ``start``.
 
     On each payment day, the central bank sends COUPON_DECLARE, then COUPON_PAY, and then REDEEM if
-    the series matures. The issuer's account must hold the money.
+    the series matures. The issuer's account must hold the money. A refused payment fails the run,
+    and blocks the later coupons and the redemption of that series. Only ``attempts`` retries it.
+
+    With ``calendar.hours``, the default times count from the market's opening. To move them, set
+    all of ``declare_after``, ``pay_after`` and ``redeem_after``, which then count from midnight.
+
+    State the ``issue_date`` of debt that is held from the start; otherwise its first coupon covers
+    only the days since the run began.
     """
 
     NEEDS_DAYS = True
@@ -60,7 +67,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     (E_DUP)."""
     redeem_pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] | None = None
     """The number of REDEEM transactions, each for ``page`` accounts. Left out: one transaction
-    redeems all accounts."""
+    redeems all accounts. A number below that of the holders divided by ``page`` leaves some holders
+    unpaid."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")

@@ -40,7 +40,8 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     """Opens business days: the first at ``start``, and each later day at 00:00.
 
     Dates begin at ``calendar.start`` and follow the genesis calendar. The day's exchange rate
-    (FX_FIX) follows the opening, with the delay ``fx_after``.
+    (FX_FIX) follows the opening, with the delay ``fx_after``. A script's FX_FIX replaces this
+    workload's rate until that currency's next change.
     """
 
     NEEDS_DAYS = False

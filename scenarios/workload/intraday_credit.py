@@ -51,7 +51,8 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
     """Banks borrow central-bank cash against their bonds and bills for each business day.
 
     Each day, a bank pledges all its bonds and bills, except those that it must deliver by that day.
-    Once the day's payments have ended, it repays as much as it can.
+    Once the day's payments have ended, it repays as much as it can. Banks draw at 00:00 and repay
+    at the close. Any remaining debt stays secured until the next repayment.
     """
 
     NEEDS_DAYS = True

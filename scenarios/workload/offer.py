@@ -33,6 +33,14 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
 
     Orders are spread evenly from 25 % to 75 % of the time between ``start`` and ``close``. The
     offer settles on the first business day after ``close``; a ``days`` workload must open that day.
+
+    A sale of metal needs a vault's attestation and a recent price, which a ``commodity`` workload
+    sends.
+
+    To add a chosen order, send SUBSCRIBE (or TENDER in a buy-back) from a script while the offer is
+    open. The offer of ``workload[2]`` has the id ``offer-2``. The investor needs cash, and must not
+    be among ``accounts``. Keep ``page`` above the total number of orders; otherwise scripted orders
+    may stay unsettled.
     """
 
     NEEDS_DAYS = True

@@ -76,7 +76,16 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
 
 
 class Script(Workload, frozen=True, kw_only=True, tag="script"):
-    """An explicit list of transactions, sent in order of ``at``."""
+    """An explicit list of transactions, sent in order of ``at``.
+
+    A KEY_ROTATE step needs no body, and must be the party's last transaction. A KEY_RECOVER without
+    ``public_key`` locks out the party's client, or restores its original key if an earlier step
+    replaced that.
+
+    Expectations and other workloads may name a series from an earlier SERIES_DEFINE, unless that
+    step expects a refusal. The ``coupons`` workload can pay such a series from the next business
+    day.
+    """
 
     NEEDS_DAYS = False
 

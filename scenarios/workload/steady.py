@@ -25,7 +25,8 @@ class Steady(Workload, frozen=True, kw_only=True):
     """Whether the plan leaves out the arrivals for which no buyer has the cash."""
 
     rate: Rate
-    """The rate at which requests, transfers or trades arrive."""
+    """The rate at which requests, transfers or trades arrive. It must come to a whole number per
+    hour, at least ``"1/h"``. For a few payments a day, use a script, or a workload for each day."""
     start: Time = 1_000_000
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time

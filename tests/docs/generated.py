@@ -24,6 +24,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.faults import FAULTS
 from scenarios.support import data_files
 from scenarios.tables.metrics import METRICS
+from scenarios.verbs.table import BUSINESS, GOVERNANCE
 from scenarios.workload.market.features import FEATURES
 from tests.docs import (
     api_reference,
@@ -281,6 +282,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     },
     "verb-senders": lambda: table(("verb", "transaction", "sent by"), verb_reference.senders()),
     "verb-fields": verb_fields,
+    "business-verbs": partial(verb_reference.examples, BUSINESS),
+    "governance-verbs": partial(verb_reference.examples, GOVERNANCE),
     "market-features": market_features,
     "shipped-scenarios": shipped_scenarios,
     "unsteady": unsteady,

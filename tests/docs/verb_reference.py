@@ -1,13 +1,24 @@
-"""The fields and the permitted senders of every verb, for the reference page."""
+"""The examples, the fields and the permitted senders of every verb, for the reference page."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from nodes.ledger.transactions import TYPES
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS
 from tests.docs import transaction_reference, workload_reference
+from tests.docs.fields import meaning, table
+
+
+def examples(names: Iterable[str]) -> str:
+    """A table of some verbs, from the docstrings of their fields in ``Verb``."""
+    rows = []
+    for name in names:
+        text, _, example = meaning(Verb, name).partition(" Example: ")
+        assert example, f'the docstring of Verb.{name} must end with "Example: " and a step'
+        rows.append((example, text))
+    return table(("step", "what the verb names, and its effect"), rows)
 
 
 def senders() -> Iterator[tuple[str, str, str]]:
@@ -26,9 +37,9 @@ def fields_by_verb() -> Iterator[tuple[str, str, str]]:
 
 def meanings() -> Iterator[tuple[str, str, str]]:
     """The name, type and meaning of each field that is not itself a verb."""
-    for name, kind, _default, meaning in workload_reference.field_rows(Verb, ""):
+    for name, kind, _default, text in workload_reference.field_rows(Verb, ""):
         if name.strip("`") not in VERBS:
-            yield name, kind, meaning
+            yield name, kind, text
 
 
 def _listed(fields: tuple[str, ...]) -> str:

@@ -20,10 +20,10 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     for kind, workload in WORKLOADS.items():
         if kind == "verbs":  # They have a section of their own.
             continue
-        description = as_text(workload.__doc__ or "")
+        description = "\n\n".join(map(as_text, (workload.__doc__ or "").split("\n\n")))
         rows = list(field_rows(workload, ""))
         if issubclass(workload, Steady):
-            description += " It also has the [rate fields](#rate-fields)."
+            description += "\n\nIt also has the [rate fields](#rate-fields)."
             rows = [row for row in rows if row not in shared]
         yield kind, description, rows
     yield "rate-fields", "The workloads with a steady rate share these fields.", shared

@@ -3,7 +3,9 @@
 ``candidates`` tells how far a node is. This module decides what that means for the verbs.
 
 An ``expel`` that becomes due before the vote *withdraws* the admission. That ends when its node is
-current, without a vote. If the node is late, it fails, as it would have without the expulsion.
+current, without a vote. If the node is late, it fails, as it would have without the expulsion. A
+withdrawn node gets no seat, but a new name is still registered, and both verbs succeed. An
+``expel`` without ``at``, or with ``wait = true``, follows the admission instead.
 """
 
 from __future__ import annotations

@@ -8,7 +8,8 @@
   But an expulsion that leaves enough validators passes an admission that an authority or a late
   candidate holds up.
 
-Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced.
+Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced. A
+verb that names a candidate waits for it for up to ``clients.patience``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
 The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, and
 none is under way together with a freeze of its account. Nor does a customer of whom a freeze lets
-nothing move get a new account, which would be a way round the freeze.
+nothing move get a new account, which would be a way round the freeze. A FREEZE transaction
+with ``wait = false``, or from a test or the dashboard, doesn't wait for a transfer that is under
+way; if that then takes frozen holdings, a check fails.
 
 The plan's queues go on past a move that waits for an absent party. A step that needs the move's new
 account must not, since the ledger would refuse it.

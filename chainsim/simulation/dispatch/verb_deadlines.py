@@ -5,6 +5,10 @@ party, and is not binding yet, it is given up with E_DEADLINE.
 
 A client can't recall what it has been given. So a verb is not given up while it has a step under
 way that no clean-up could undo; it goes on when that step has its result.
+
+A sale that the ledger had refused fails with the code of that refusal. A ``revoke`` or a maturity
+can make a sale or an issue fail before its deadline. A verb that has failed changes no holding,
+party or licence later, although its attestation or price may still arrive.
 """
 
 from __future__ import annotations

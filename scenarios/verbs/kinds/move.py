@@ -2,6 +2,17 @@
 
 A lane opens the new account, and then has a transfer for each old account and asset. The plan can't
 know what will be free, so their amounts are placeholders, which the dispatcher replaces.
+
+Frozen and reserved amounts stay, and so does a coupon whose record date has passed. The outcome
+lists them, and a repeated move fetches them. It also names the customers that can send only through
+their old custodian's nodes, because a customer keeps its ``via``.
+
+The first refusal in any lane is the verb's result. If that code is expected, a customer with
+another code or no result gives the verdict ``!``.
+
+A customer whose holdings are all frozen gets no new account. The result is ``E_FROZEN``, also for
+later verbs that name the customer, until the move is repeated. A verb that names the old account
+leaves the customer where it is.
 """
 
 from __future__ import annotations
@@ -20,7 +31,8 @@ from scenarios.verbs.spec import Lane, VerbError
 
 RECENT_ACCOUNTS: Final = 8
 """The maximum number of accounts from earlier moves for which a lane plans transfers. Without a
-limit, the plan would grow with the square of the number of moves."""
+limit, the plan would grow with the square of the number of moves. Leftovers of one asset in more
+former accounts than this may need several moves."""
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:

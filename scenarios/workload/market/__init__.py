@@ -38,6 +38,10 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     Transactions are planned for four points in time on each business day. The workload opens the
     days itself, unless the scenario has a ``days`` workload.
+
+    Don't combine ``market`` with other workloads, because it changes balances and may pause the
+    ledger. It needs a central bank. Most deals also need two traders (banks, licensed exchanges or
+    investors) and a ministry, each with an account. Loading says what a named feature lacks.
     """
 
     NEEDS_DAYS = False
