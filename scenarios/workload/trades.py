@@ -54,6 +54,9 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     of the run. Several such workloads must follow each other in time.
     """
 
+    # The draws ignore limits on holders, so the ledger refuses some. Those settlements are void,
+    # and fail no expectation.
+
     NEEDS_DAYS = False
     SKIPS = True
 
