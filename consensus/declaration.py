@@ -132,30 +132,41 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     buffered: int = 0
     """The limit on early messages buffered per sender; 0 means six times ``consensus.window``."""
     fault_model: Tolerance = "byzantine"
-    """The faults that the protocol tolerates. It selects the quorum (a majority for `crash`), the
-    faults that sweeps draw, and the checks."""
+    """The faults that the protocol tolerates. Under ``crash``, a quorum is a majority in all
+    commands, checks and figures, and a client accepts the first reply. A scenario with a Byzantine
+    validator, or a disk that loses synced data, is refused unless it allows a violation. Sweeps
+    draw no such faults, corrupted messages, client attacks or membership changes."""
     resilience: str = ""
-    """The validators that f faults need, such as `5f+1`; the quorum is then n - f."""
+    """The validators that f faults need, such as ``5f+1``. Progress is then expected only while
+    n - f validators work. Certificates and claims need more than (n + f) / 2 votes, or a majority
+    under ``crash``. Sweeps draw no membership changes."""
     membership: bool | None = None
     """Whether sweeps draw membership changes and observers. By default, sweeps draw them if the
     replica, or a replica object inside it, has the method ``states_since``. That method gives a
     lagging node proof of the changes of the validator set."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
-    the order and report resets as ``events.LinkChanged``."""
+    the order and report resets as ``events.LinkChanged``. On ``ordered`` links, sweeps draw no
+    reordering, duplication or ``mangle``."""
     has_disk: bool = True
     """Whether a validator can recover from a crash. If not, sweeps leave crashed ones down."""
     opaque: bool = False
-    """Whether checks judge only decisions, not messages, certificates, checkpoints or timers."""
+    """Whether checks judge only decisions, not messages, certificates, checkpoints or timers.
+    Observers and membership changes are then refused. Sweeps draw no ``mangle``, and the strategy
+    ``byzzfuzz`` needs the Byzantine fault model. A Byzantine validator's behaviour can be
+    ``twins``, ``silent``, ``withhold``, ``delay-proposals``, ``stall-view``, ``false-reply``, a
+    user's attack or, in an external protocol, ``alter-messages``."""
     progress_us: int = 0
-    """The longest time to decide a request once a quorum is connected; 0: derived from the
-    scenario's time-outs."""
+    """The time in which an opaque protocol must decide a request while a quorum works normally,
+    even on a slow network. With randomised elections, allow for many failed rounds. If it is 0, it
+    is derived from the scenario's time-outs."""
     words: Mapping[str, str] = {}
     """Replacements for PBFT's terms in reports: ``{"view": "round", "commit": "seal"}``. Message
     types named in faults are translated too."""
     family: str = ""
     """The built-in protocol whose messages and checkpoints this one has, such as "pbft". A subclass
-    inherits it, unless it declares other types of proposals or votes."""
+    inherits it, and with it the faults ``outsider`` and ``diverge``, unless it declares other types
+    of proposals or votes."""
 
     def __post_init__(self) -> None:
         FaultBound.parse(self.fault_model, self.resilience)

@@ -190,11 +190,13 @@ class ConsensusProtocol(Protocol):
     """A sans-IO replica. ``handle`` never raises, whatever the network delivers (rule 32).
 
     The replica factory may describe the protocol in its attribute ``DECLARATION``, a
-    ``declaration.Declaration``.
+    ``declaration.Declaration``. Its attribute ``LOG_RECORD`` is the type of the persisted records
+    (the *vote log*), if they are not those of ``consensus.records``.
     """
 
     def handle(self, event: Event) -> list[Effect]:
-        """Handle one event and return its effects, in the order in which they must happen."""
+        """Answer one of ``consensus.events`` with a list of ``consensus.effects``, in the order in
+        which they must happen."""
         ...
 
     @property
@@ -209,16 +211,18 @@ class ConsensusProtocol(Protocol):
 
     @property
     def executed(self) -> Sequence:
-        """Highest sequence executed."""
+        """The last executed height."""
         ...
 
     @property
     def stable(self) -> Sequence:
-        """Low watermark h: the last stable checkpoint."""
+        """The last stable checkpoint, or 0; PBFT's low watermark h."""
         ...
 
     @property
-    def committee(self) -> Committee: ...
+    def committee(self) -> Committee:
+        """The current validators."""
+        ...
 
 
 class FullProtocol(ConsensusProtocol, Protocol):

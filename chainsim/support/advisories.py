@@ -31,8 +31,9 @@ class MissedExpectation(UserWarning):
 
 
 class Untested(UserWarning):
-    """A test checks less than it says: a call, an argument or a fault had no effect, no
-    ``check()`` saw a violation of safety, or no new process could repeat the run of a ``Node``."""
+    """A test checks less than it says: a fault touched nothing, none of its late messages arrived,
+    or a cancellation left it in place; a call, argument or filter can't do what it says; no
+    ``check()`` saw a violation of safety; or no new process could repeat the run of a ``Node``."""
 
 
 class Caller(NamedTuple):

@@ -70,14 +70,21 @@ def cluster(
 ) -> Cluster:
     """A network of validators r0, r1 … with a central bank and four dealers as clients.
 
-    ``protocol`` is a name of ``consensus.protocol.PROTOCOLS``, a subclass of ``chainsim.Node``, a
-    class (or function) that makes a replica of an ``Environment``, or ``"exec:COMMAND"``.
-    ``quorum`` sets ``consensus.quorum``, such as 2 or ``"2f+1"``, to break the protocol on purpose.
-    ``scenario`` takes the place of the network of ``n``:
-    a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
-    Without ``seed``, so do the others, and the network of ``n`` has the seed 1.
-    ``settings`` are as for ``chainsim.run``. ``messages`` records each message for
-    ``transcript``. ``checks`` are your own, in addition to the scenario's. Raises ``WrongUse``.
+    Wrong input raises ``WrongUse``. The kit's objects answer an unknown attribute or keyword with
+    the valid ones.
+
+    :param n: The number of validators, by default 4. Their time-outs are 500 ms, and every fourth
+        block is a checkpoint.
+    :param seed: Fixes all random draws. The default is the scenario's seed, or 1. A ``Scenario``
+        object always keeps its own.
+    :param protocol: A name such as ``"qbft"``, a subclass of ``chainsim.Node``, a class or function
+        that makes a replica from an ``Environment``, or ``"exec:COMMAND"``.
+    :param quorum: Sets ``consensus.quorum``, such as 2 or ``"2f+1"``, to break the protocol on
+        purpose.
+    :param scenario: In place of ``n``: a shipped name, a file, TOML text or a ``Scenario``.
+    :param settings: Fields of the scenario, as in ``{"consensus.window": 16}``.
+    :param messages: Whether to record each message, for ``messages`` and ``transcript``.
+    :param checks: Your own checks, in addition to the scenario's.
 
     >>> cluster(n=7, seed=3, settings={"network.loss": 0.1}).nodes
     ('r0', 'r1', 'r2', 'r3', 'r4', 'r5', 'r6')

@@ -2,8 +2,11 @@
 
 Each cluster operation is appended to a memory-mapped file before it takes effect. A watchdog shell
 waits for the process to end (by a signal, ``os._exit`` or a crash), and then calls ``recover``,
-which turns the file into a run folder and prints the replay command. On Windows, there is no file
-and no watchdog, so only the runs of tests that fail in an orderly way are saved.
+which turns the file into a run folder. The test's name, seed and replay command are printed after
+pytest has ended, or else in the next session. The replay of a test that hung may hang too.
+
+On Windows, there is no file and no watchdog, so only the runs of tests that fail in an orderly way
+are saved.
 """
 
 from __future__ import annotations

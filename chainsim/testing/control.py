@@ -134,9 +134,9 @@ class Cluster(MessageRules):
     ) -> None:
         """Submit each item from ``client`` (default: the first party with cash).
 
-        A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
-        The items travel side by side, so they may be executed in any order. ``via`` is the only
-        entry node of each, also for its retransmissions.
+        A string is sent as a cash transfer with that label. The call doesn't wait, and the items
+        travel side by side, so they may be executed in any order. ``via`` is the only entry node of
+        each, also for its retransmissions.
         """
         self._begin_operation("submit")
         if not what:
@@ -158,7 +158,8 @@ class Cluster(MessageRules):
         return node
 
     def party(self, id_: str, *, timeout: Duration = "30s") -> SimulatedParty:
-        """A party, with the interface of ``chainsim.Party`` and the verbs."""
+        """A party, with the interface of ``chainsim.Party`` and the verbs. It may be one that the
+        test has onboarded. After ``timeout``, a call returns a result whose ``code`` is None."""
         return SimulatedParty(self._session(id_), duration_us(timeout))
 
     def _session(self, party: str) -> PartySession:
@@ -214,8 +215,13 @@ class Cluster(MessageRules):
         """A running validator's ``Node`` or replica; for an external protocol, a proxy
         with ``view``, ``executed`` and ``elected_leader``. Raises ``WrongUse``.
 
-        Don't keep it: restarts replace it, and so does any operation that has to replay the run.
-        On a new cluster, this call uses the first microsecond to start the nodes.
+        Don't change or keep it: restarts replace it, and so does any operation that has to replay
+        the run. On a new cluster, this call uses the first microsecond to start the nodes.
+
+        Under PBFT, its ``log`` maps the sequence numbers above the stable checkpoint to entries.
+        Each has the ``view``, the ``phase`` (``empty``, ``pre-prepared``, ``prepared`` or
+        ``committed``), the proposal's ``digest``, and the senders of matching ``prepares`` and
+        ``commits``. A new view resets them.
         """
         from chainsim.protocols.external.replica import ExternalReplica
 
@@ -281,7 +287,7 @@ class Cluster(MessageRules):
         )
 
     def result(self) -> RunResult:
-        """The run so far, judged by all checks."""
+        """The run so far, with the verdicts of all checks. A failed check raises nothing."""
         result = self._judge()
         self._oversights.note_seen(result.checks)
         return guarded_run(result)
@@ -358,5 +364,5 @@ class Cluster(MessageRules):
         return again.digest == self.digest
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Writes ``scenario`` to a file for ``chainsim run``."""
+        """Write ``scenario`` to a file for ``chainsim run`` or ``cluster(scenario=path).run()``."""
         write_file(Path(path), resolved_toml(self.scenario))

@@ -125,7 +125,11 @@ class FaultOperations(TimeOperations):
         return self.fault("partition", groups=groups, **fields)
 
     def crash(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
-        """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks."""
+        """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks.
+
+        ``crash([])`` does nothing. Any other crash counts as tested, even if no time passes after
+        it.
+        """
         return self.fault("crash", nodes=nodes, **fields)
 
     def restart(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:

@@ -35,11 +35,13 @@ class MessageRules(FaultOperations):
     """Short forms of the fault ``mangle``."""
 
     def drop(self, types: MessageFilter = (), **fields: Any) -> Injected:
-        """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc.
+        """Drop messages of one or several ``types``. The other filters are ``from_``, ``to``,
+        ``view``, ``sequence``, ``nth`` and ``probability``.
 
         ``types``, or ``type``, may be a function of a ``MessageRow``, as in
         ``drop(lambda m: m.sequence > 2)``. It is called once for each message and receiver that
-        pass the other filters. A saved scenario lists its choices up to the test's end.
+        pass the other filters. A saved scenario lists its choices up to the test's end, so that
+        list holds only for this seed and these faults.
         """
         return self.mangle(types, drop=True, **fields)
 

@@ -11,6 +11,10 @@ For example::
         c.check()
 
 Schedules use the fault model of ``chainsim explore``, with choices that Hypothesis can shrink.
+
+In a Hypothesis state machine, use the function ``cluster``, not the fixture, so that each example
+gets a new network. Set ``deadline=None``, and leave out the phase ``explain``, which would repeat
+many runs. ``tests/unit/testing/test_state_machine.py`` is an example.
 """
 
 # Annotations are evaluated here, because the wrappers of Hypothesis lack this module's names.

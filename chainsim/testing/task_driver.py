@@ -1,7 +1,10 @@
 """Advances a cluster for a test's trio tasks, and finds the waits that would never end.
 
 Tasks take no virtual time. When all of them wait, the simulation runs up to trio's next deadline or
-a client's next result. docs/guides/async-tests.md states the rules.
+a client's next result. docs/reference/harness.md states the rules.
+
+Besides a stall (see ``stalls``), a test fails after ``IDLE_WAKE_UPS`` wake-ups without a result, in
+a deadlock, or when a task spins, as in a loop of ``trio.sleep(0)``.
 """
 
 from __future__ import annotations

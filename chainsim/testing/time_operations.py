@@ -177,7 +177,8 @@ class TimeOperations(Readings, ABC):
             self._stepper.watch = None
 
     def settle(self, within: Duration = "60s") -> None:
-        """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
+        """Run until the network has no work left, without waiting for late messages. Raises
+        ``NotReached`` after ``within``, by default 60 s."""
         world, within_us = self._simulation.world, duration_us(within)
         until_us = self.now_us + within_us
         self._run(until_us, stop=world.settled)
@@ -207,7 +208,7 @@ class TimeOperations(Readings, ABC):
         return are_stored()
 
     def run(self) -> RunResult:
-        """Runs to the end of the scenario, as the command line would."""
+        """Run to the scenario's end, as the command line would. No request or fault can follow."""
         self._run(self._recording.base.duration, stop=self._simulation.may_stop)
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()

@@ -93,24 +93,37 @@ class Replica(ABC):
         """Continue after the validator has executed the delivered block."""
 
     def before_signing(self, message: Message) -> Message:
-        """Override this to change a rule: return ``message``, or a changed copy to sign instead.
+        """Gets each message that the replica signs. Return it, or a changed copy to sign and use.
 
         The replica still refuses to sign two messages that conflict (rule 24).
         """
         return message
 
     def before_replying(self, message: Message) -> Message:
-        """Override this to change a reply to a client: return ``message``, or a changed copy."""
+        """Gets each reply to a client, also a repeated one, with its ``view``, ``client``,
+        ``number`` and ``result``. Return it, or a changed copy."""
         return message
 
     def counts_vote(self, vote: Message) -> bool:
-        """Override this to change whether a peer's PREPARE, COMMIT or CHECKPOINT counts. By
-        default, a member must have signed it in this epoch. A sender counts once in any case."""
+        """Whether a peer's PREPARE, COMMIT or CHECKPOINT counts. The hook also gets the votes of
+        non-members and of another ``epoch``, which don't count by default. A sender counts once in
+        any case. Raft's hook gets each ``vote-reply`` and ``append-reply``, of any term (``view``).
+
+        To check a signature yourself, keep ``environment.verifier`` in ``__init__``, and call
+        ``verifier.verify(committee.public_key(vote.sender), vote.signing_bytes, vote.signature)``.
+        """
         return self.core.authentic(vote)
 
     def accepts_certificate(self, kind: str, votes: tuple[Message, ...], is_valid: bool) -> bool:
-        """Override this to change whether the ``votes`` that a peer shows prove what it claims.
-        ``kind`` is "prepared", "committed", "checkpoint" or "new-view"."""
+        """Whether the ``votes`` that a peer shows prove what it claims; ``is_valid`` is the shipped
+        verdict. Raft lacks this hook.
+
+        For the ``kind`` ``prepared``, the votes are the PREPAREs for one block in a view or round
+        change, without the proposal; PBFT's leader sends no PREPARE. For ``committed``, they are
+        the COMMITs that come with a block when the replica catches up, without that block. For
+        ``checkpoint``, they are the CHECKPOINTs that prove a stable state. For ``new-view``, they
+        are the view or round changes behind a new leader's proposals.
+        """
         del kind, votes
         return is_valid
 

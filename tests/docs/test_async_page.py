@@ -1,4 +1,4 @@
-"""Runs the test of docs/guides/async-tests.md as a user would."""
+"""Runs the settlement bot of docs/guides/test-kit.md as a user would."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from tests.docs.pages import ROOT, blocks
 
 pytestmark = pytest.mark.slow
 
-MARKET, BOT = (it.text for it in blocks((ROOT / "docs/guides/async-tests.md").read_text("utf-8")))
+EXAMPLES = [block.text for block in blocks((ROOT / "docs/guides/test-kit.md").read_text("utf-8"))]
+[MARKET] = (text for text in EXAMPLES if text.startswith("schema"))
+[BOT] = (text for text in EXAMPLES if text.startswith("# Save as test_bot.py"))
 TRIO = ("-p", "pytest_trio.plugin")
 
 

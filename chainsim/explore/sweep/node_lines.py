@@ -1,4 +1,15 @@
-"""Finds the lines of a user's ``Node`` or replica, and of its helpers, that no run executes."""
+"""Finds the lines of a user's ``Node`` or replica, and of its helpers, that no run executes.
+
+All runs of the finished seeds count, also full runs and trials. The files are those of the
+protocol's class, of the user's base classes, and of the helper modules that they use. The list can
+miss unexecuted code:
+
+- A line such as ``if late: return`` counts as executed once its test has run.
+- Overridden and special functions, such as ``__repr__``, are left out, as are those of another
+  protocol or of the import.
+- A function is reported as *not watched* if a handler first imports its module, or if its code
+  differs from its file, as when pytest rewrites an ``assert``.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """A fixed ``PYTHONHASHSEED``, under which a protocol may loop over sets.
 
 A saved scenario names the seed in a comment on its first line. So the seed stays with a copied
-counterexample, and with a run that an exception has left without a summary.
+counterexample, and with a run that an exception has left without a summary. The command line
+replays under that seed. Scripts, and the workers of a compute cluster, must set it themselves.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ class Node:
 
     Messages and records are copied, and keep their types. They may consist of dataclasses, named
     tuples, enums, tuples, lists, sets, dicts, strings, bytes, numbers and None. Each may take
-    8 MiB as JSON, in which bytes count twice.
+    8 MiB as JSON, in which bytes count twice. One call of a handler may send and store 256 MiB.
     """
 
     fault_model: ClassVar[Literal["crash", "byzantine"]]
@@ -58,8 +58,9 @@ class Node:
     skip_idle: ClassVar[bool] = False
     """Whether runs of over an hour may skip the time in which nothing is submitted, stored or
     decided. That is safe if idle nodes only repeat messages and restart timers, and neither count
-    these nor read ``now_us``. A subclass with its own ``on_timer`` or ``on_message`` must declare
-    it again."""
+    these nor read ``now_us``. A skip begins after four idle time-outs, and postpones the timers
+    that were set in that period; others expire on time. A subclass with its own ``on_timer`` or
+    ``on_message`` must declare it again."""
     progress_us: ClassVar[int] = 0
     """The longest time to decide a request once a quorum is connected. By default it is derived
     from the scenario's time-outs."""
@@ -94,7 +95,8 @@ class Node:
         """Assert a property of the running honest ``nodes``, which come in the order of ``peers``.
 
         It is called after every handler of an honest node. A failed assertion, or the result
-        False, fails the check ``invariant``. Only read the nodes, and keep nothing between calls.
+        False, fails the check ``invariant``; any other exception is an error, with exit code 70.
+        Only read the nodes, and keep nothing between calls.
 
         A crashed node is absent until its new object has booted. A validator that is Byzantine at
         any time is always absent, and so is its twin.
@@ -172,8 +174,9 @@ class Node:
 
         A Byzantine sender forges the fields of a dataclass, nested ones too, except ``signers``,
         ``kind`` and ``type``. A field only gets a type, and a tuple a length, that the protocol
-        itself has sent there. Lists, sets and certificates may shrink. Compute a block's id from
-        its contents, in a property or ``__post_init__``, because a field could be forged.
+        itself has sent there, but a number may become huge or negative. Lists, sets and
+        certificates may shrink. Compute a block's id from its contents, in a property or
+        ``__post_init__``, because a field could be forged.
 
         :param wait: Whether the message waits until all earlier ``store`` calls are durable.
         :param mutable: The only fields to forge: a list of keys, or a dict from names to paths,
@@ -249,6 +252,10 @@ class Node:
 
         A node that never calls this gets a token for every request. After a call, it gets tokens
         only while it leads, or for overdue requests. Sweeps aim faults at leaders.
+
+        A term must have the same leader at all heights. Without this call, findings about stalls
+        and forks mention no leaders or elections. In full runs, an attacker invents tokens only
+        while it is named as the leader.
         """
         self._chainsim.set_leader(wire.Leader(term, leader))
 

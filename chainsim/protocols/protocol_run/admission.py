@@ -7,7 +7,8 @@ from that model only as a real attacker could make it differ:
 - Only mutable fields change, and numbers stay within the declared ranges.
 - Every signature of another validator is a copy of one that the attacker has received.
 
-``Lies`` adds the last rule, that a receiver could parse the result.
+``Lies`` adds the last rule, that a receiver could parse the result. The false message takes its
+labels ``round`` and ``index`` from the content.
 """
 
 from __future__ import annotations

@@ -2,6 +2,7 @@
 
 A protocol doesn't declare its blocks. A block is an object that computes an id to which the run
 refers, that was itself passed to ``decide``, or that holds tokens and has a field for its own id.
+The id must be a property or an attribute, or else a field or method with one of ``ID_NAMES``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,18 @@
-"""Runs a scenario that has a ``[schedule]``."""
+"""Runs a scenario that has a ``[schedule]``.
+
+Disks, tokens, links, forged messages and the limits of a node follow the same rules as in a full
+run, except that the sizes of small messages are estimated. The commands for runs accept such a
+scenario, with these differences:
+
+- ``replay --timeline`` prints the account. With a filter or ``--all`` it lists events, as for any
+  other run, and so does ``report --format perfetto``.
+- ``export``, charts and the ledger's tables of a ``Run`` are empty, with a note.
+- ``run --vary`` repeats the steps with each value.
+- ``when`` keeps the steps up to each moment, and the search generates the later ones.
+- ``explore``, ``costs`` and ``cluster(scenario=)`` use its network with the workload of
+  ``explore-protocol``, and leave out the steps.
+- ``--live`` is refused.
+"""
 
 from __future__ import annotations
 

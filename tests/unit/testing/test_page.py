@@ -91,6 +91,6 @@ def test_custom_protocol_that_raises_exits_70_with_the_documented_message(
     monkeypatch.syspath_prepend(tmp_path)
     done = chainsim("run", "quick", "--set", "consensus.protocol=mine.bad:Bad")
     assert done.returncode == 70
-    reference = (ROOT / "docs/reference/protocol-interface.md").read_text("utf-8")
+    reference = (ROOT / "docs/reference/harness.md").read_text("utf-8")
     (message,) = re.findall(r"^```text\n(.*?)^```$", reference, re.MULTILINE | re.DOTALL)
     pytest.LineMatcher(done.stderr.splitlines()).fnmatch_lines(patterns(message))
