@@ -4,4 +4,6 @@
 ``table`` have the values that they return. The command line and the test kit use the same
 ``loading``, ``varying``, ``exploring``, ``seats``, ``costs`` and ``capacity``. Nothing here prints
 or installs a signal handler, and only ``party`` starts an event loop.
+
+Start at ``run``. A module named after a command does that command's work.
 """

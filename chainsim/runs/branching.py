@@ -4,6 +4,9 @@ That time is simulated without faults (``Simulation.run_before``). Then the proc
 gets the faults (``Simulation.adopt``), and the other ends as the baseline, which it passes on in a
 ``BaselineFile``. A run that gets its faults on the way equals one that had them from the start
 (``simulation.skipping``). ``paired_run`` branches once, and a stress test once for each outage.
+
+If a fault changes how the run is built, as a Byzantine validator does, nothing is shared, and the
+baseline starts at time 0.
 """
 
 from __future__ import annotations

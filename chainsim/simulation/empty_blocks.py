@@ -13,6 +13,21 @@ While it runs, the validators' timers are out of the event queue. A block is dec
 round would surely be over. If any other event comes before that, the timers return and the round
 is simulated. So, as in ``skipping``, a run that gets its faults or submissions on the way equals
 one that had them from the start.
+
+A replica allows this with its optional attribute ``empty_rounds``, a
+``consensus.idle.EmptyRounds``. Only QBFT has it, and a subclass doesn't inherit it, because its
+overrides must see the votes (``Validator.fast_path``). The check ``true-votes`` says how many
+blocks were decided in this way. Compared with ``skip_idle = false``:
+
+- Proposers and rounds are equal, unless a later round would have taken over twice as long as any of
+  the sample.
+- Each block follows its parent after the sample's median gap. So block times, heights and finality
+  are exact if the gaps don't vary, as with Besu's defaults on equal machines. Otherwise block times
+  drift slightly, which can also alter a later recovery.
+- For message counts, bytes, busy times and ``costs``, the sample counts once for each whole
+  sample's worth of blocks, so up to nine blocks are missing.
+- The trace has no votes, timers or fsyncs. Validators execute the block together, at twice the
+  sample's longest round.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ timer runs again, in its old phase, when the client has something else to do or 
 As in ``skipping``, no decision depends on future events. So the retransmissions that would be in
 flight when a validator restarts are missing, and the result is an estimate. Only long runs with
 random latencies use it.
+
+A replica allows this with its optional attribute ``ignores_repeats``, which is true while it sends
+nothing in response to a request that is already in its pool.
 """
 
 from __future__ import annotations

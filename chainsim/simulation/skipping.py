@@ -14,6 +14,14 @@ since a loss may be the reason why nothing changed. So the skipped time has no l
 
 No decision depends on future events, on where ``World.run`` returns, or on who watches. So a run
 that gets its faults or submissions on the way equals one that had them from the start.
+
+The period is normally 32 status intervals. Compared with ``skip_idle = false``:
+
+- Times of blocks and finality are equal if latencies are fixed. With jitter, later STATUS messages
+  and retransmissions get other random draws.
+- Message counts, bytes, busy times, the effects of faults and ``costs`` are exact if all validators
+  have backed off. Otherwise they can be wrong by one repetition per period.
+- One ``skipped`` record replaces the timers and messages in the trace, so the digest differs.
 """
 
 from __future__ import annotations

@@ -7,6 +7,14 @@ that are left out, and ``unused`` for the columns. A reader records its work in 
 and raises ``OptionNeeded`` where an option would help; ``questions`` collects these in one message.
 ``references`` and ``substitution`` insert the values before validation. They thus get the same
 checks as inline ones, and a resolved scenario no longer depends on the files.
+
+Start at ``table``, and then read one reader, such as ``holdings.balances``. Each module's docstring
+has the rules for its rare cases, such as ``workbooks`` for merged cells.
+
+A misread file gives wrong figures without any alarm. So a reader that is in doubt asks a
+*question*: it refuses the file, and prints the options to add, with a "?" for each answer. A
+scenario of an older schema must still load, so most questions that came with a later schema are
+only warnings there.
 """
 
 from pathlib import Path

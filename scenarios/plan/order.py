@@ -1,13 +1,23 @@
 """The order of the plan: which earlier steps must have a result before a step is sent.
 
-The plan is cut into rounds. Each DAY_OPEN is a round. So is each instant with an operator's step,
-and so is the business between two of them: orders, bids, trades and payments. A step waits for all
-earlier rounds. Within its round, it waits for the earlier steps on its deal or on its accounts.
-Steps of one instant race, except that a deal is opened first. The steps of intraday credit have
-rounds of their own, at the start and the end of their instant (``PHASES``).
+The plan is cut into rounds. Each DAY_OPEN is a round, before the other steps of its instant. So is
+each instant with an operator's step, and so is the business between two of them: orders, bids,
+trades and payments. A step waits for all earlier rounds. Within its round, it waits for the earlier
+steps on its deal or on its accounts. Steps of one instant race, except that a deal is opened first.
+The steps of intraday credit have rounds of their own: the terms and the draws at the start of their
+instant, and the repayments at its end (``PHASES``).
 
-From schema 5, a restrictive order comes unannounced. It waits for earlier rounds, but only these
-wait for it: its signers, later orders, steps that may undo it, and steps with ``wait = true``.
+Business also includes transfers, and the minting and burning of cash. An operator's step is any
+other, such as a fixing, an attestation, a licence, a freeze, a coupon, or the opening, closing or
+settlement of an offer. A script's step with ``wait = true`` makes its instant a round too.
+
+Some steps have *no order*: each is sent at its time, and no step waits for it. These are steps with
+``wait = false``, ``requests``, transfers of cash that aren't ``ordered``, and the transactions of
+faults.
+
+From schema 5, a restrictive order, such as a freeze or a suspension, comes unannounced, so it races
+with its target's payments after an outage. It waits for earlier rounds, but only these wait for it:
+its signers, later orders, steps that may undo it, and steps with ``wait = true``.
 A ``move`` holds up no round either. Only these wait for it: steps on its accounts, orders against
 its parties, and steps with ``wait = true``.
 Nor do the verbs ``admit`` and ``expel``, unless they state ``wait = true``. Only these wait for

@@ -1,4 +1,11 @@
-"""The few steps that still wait under ``ordered = false``, as they did before release 0.5.0."""
+"""The few steps that still wait under ``ordered = false``, as they did before release 0.5.0.
+
+- Steps with ``wait = true``, and those of a ``market``.
+- From rules version 3 on, a ``log``'s trades, and the central bank's steps outside scripts that
+  open a day, fix a rate or price, close or settle a sale, or service a series.
+
+These steps share one order, wait only for each other, and go on without an absent party.
+"""
 
 from __future__ import annotations
 

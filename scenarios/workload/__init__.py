@@ -1,4 +1,10 @@
-"""The catalogue of workloads, which generate the clients' transactions.
+"""The catalogue of workloads, which plan the clients' transactions before the run.
+
+Start at ``base``, and then read ``transfers``. ``scenarios.plan.submissions`` collects each
+workload's ``submissions()``, and ``chainsim.simulation.dispatch`` sends them. Loading has by then
+expanded repeated auctions (``scenarios.programmes``). With opening hours, it counts the default
+times of ``coupons``, ``offer`` and ``onboarding`` from the opening
+(``scenarios.rewriting.default_times``).
 
 To add one, write a struct with its scenario fields, ``submissions()`` and ``problems()``, and list
 it in ``WORKLOADS``.

@@ -56,7 +56,7 @@ class Minute(NamedTuple):
 
 
 class Naive:
-    """The rules in the dispatcher's README, by scanning all payments before each block."""
+    """The rules in the dispatcher's docstrings, by scanning all payments before each block."""
 
     def __init__(self, minutes):
         self.minutes, self.balances = minutes, dict(OPENING)

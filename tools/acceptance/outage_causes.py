@@ -1,6 +1,6 @@
 """Recomputes what faults changed, and tests each cause that the product names against raw facts.
 
-The rules are those of ``chainsim/results/comparison/README.md``.
+The rules are those of ``chainsim.results.comparison.causes``.
 A confirmed cause is true and connected to the difference; where several such causes exist, this
 module does not decide between them.
 """

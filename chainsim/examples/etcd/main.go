@@ -1,6 +1,11 @@
 // An adapter that runs etcd's raft library under chainsim (docs/guides/any-language.md).
 // This file has the line protocol; node.go drives raft, transport.go carries its messages, and
 // claims.go states its promises.
+//
+// One timer covers all ticks until raft next acts. If it is overdue, the node was paused, and keeps
+// one tick. A pause that ends before the timer is due goes unnoticed, so its ticks count.
+//
+// `make acceptance AREA=etcd` sweeps the adapter with and without its deliberate bug.
 package main
 
 import (

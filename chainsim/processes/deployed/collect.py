@@ -2,6 +2,26 @@
 
 Records are merged by their machines' clocks, which differ. For checks that compare times across
 machines, causes are moved earlier and results later by the maximum clock error.
+
+Real traces are imperfect: clocks differ, files are not synced, and folders are restored from
+backups. None of that may be reported as a violation, so whatever the traces can't show is *not
+judged*, or unknown. ``history`` reads damaged files, ``survey`` finds missing and outdated traces,
+and ``waits`` the unrecorded outages.
+
+- Clocks differ: checks ignore the order of events on different machines within ``--clock-error``.
+  If the traces prove a larger difference, the command fails and suggests a value.
+- A power cut took the end of a trace: the lost blocks come from ``archive/`` and ``data/``. Checks
+  that need every record are not judged.
+- A validator's trace is missing or incomplete: that validator is not judged. While a quorum depends
+  on it, the service is unknown.
+- A party's trace lacks requests: the safety checks skip its results. Its requests in the chain are
+  dated by their numbers, which come from its clock.
+- A party's trace lacks a result: the request has the outcome ``executed`` and its receipt's code.
+  Its payment is dated by its block.
+- No trace shows the links: ``participation`` and ``no-needless-view-change`` are not judged.
+
+A party is not down between calls of ``submit``. A node that the others don't admit counts as cut
+off (``admissions``). With historical dates, only the next DAY_OPEN makes an obligation late.
 """
 
 from __future__ import annotations

@@ -5,4 +5,6 @@ two runs, and ``causes`` finds the reason for each pair that differs: ``relation
 can explain it, ``overtaking`` which of them changed places, and ``delays`` why a step was late.
 ``funds`` finds the money that was missing, and ``totals`` sums up the causes for the summary.
 ``baseline`` joins the two tables of settlements, and ``harm`` finds the faults' part of each row.
+
+Start at ``totals.compare``. docs/reference/figures.md explains the causes to users.
 """

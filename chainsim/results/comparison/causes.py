@@ -3,6 +3,30 @@
 A difference begins where a step is unfinished, too late, or overtaken by a related step; its root
 is then that of the delay (``delays``). Any other difference inherits the cause of an earlier one
 that it depends on (``relations``).
+
+These rules are followed until they reach a fault:
+
+- A step was slow: the cause is an outage or the absence of the parties that the step needed,
+  whichever covers more of the delay.
+- A step was held in a backlog: it has the cause of the step that it waited for.
+- A payment or trade lacked money: it has the causes of the incoming payments that were missing.
+- A participant lost its part of an auction or offer: the loss has the causes of the participant's
+  missing bid or order, and of the money that it lacked.
+- An auction left bonds unsold: the loss has the causes of the operator's missing steps, and of each
+  missing bid that the close could have accepted.
+- Two related steps changed places (``overtaking``): both have the cause of the step that fell
+  behind, unless a leader reordered their block.
+- Two purchases swapped the last headroom under a limit (``headroom``): both deals have the cause of
+  that swap.
+- A delivery of a limited series fell on another day, or under other limits: a later difference on
+  its account that nothing else explains, such as a sale within the holding period, has the cause of
+  that delay.
+- A result follows from an earlier difference: it has the cause of the latest difference in the same
+  deal. Without one, the search tries the funds that it needed, its offer or auction, anything else
+  that it names, and its accounts, in that order.
+
+``tests/simulation/settlements/test_causes.py`` tests the causes, and ``test_changes.py`` beside it
+the amounts.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ A step needs its own sender, the other steps of its deal, the opening of its day
 that a move fills, and any step for which the dispatcher deferred it.
 A payment or trade also needs its money (``funds``), and so whatever the steps that should have
 brought that money need.
+
+Time after a step's deadline or due time, or after an auction's ``closes_at``, doesn't count as
+delay. A party is not named if it was away for only a part of the wait, and another party was absent
+throughout that part. ``chainsim.results.tables.requests.censorship`` finds the waits for a censor.
 """
 
 from __future__ import annotations

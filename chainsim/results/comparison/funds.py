@@ -1,4 +1,9 @@
-"""Finds the steps and deals whose money a payment or trade lacked because of the faults."""
+"""Finds the steps and deals whose money a payment or trade lacked because of the faults.
+
+The largest missing amounts count until they cover the deficit, and so does any amount that would
+cover it alone. If the sender of such an amount lacked money too, the chain is followed to its
+start. These rules also apply if the payment's own sender was absent.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Decides what the close and the allotment of an auction contain, from the bids on the ledger."""
+"""Decides what the close and the allotment of an auction contain, from the bids on the ledger.
+
+``accept`` and ``cut_off`` are limits, and the close sells as much as both allow. A script's close
+with ``wait = false``, or one that expects a refusal, is sent as written.
+"""
 
 from __future__ import annotations
 

@@ -7,6 +7,8 @@ arrived. If not, the sale is extended, so that dealers can send their bids again
 
 While blocks are full, a probe proves nothing: validators serve clients in turn, so it can overtake
 a queue of bids. The close then waits for that queue.
+
+Probes are in the chain, but are not counted as requests.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Tells whether a payer can pay from its balance on the ledger, without money that is under way."""
+"""Tells whether a payer can pay from its balance on the ledger, without money that is under way.
+
+If each payment waited for the one before it, the order would limit a healthy network's load. So a
+step of a bulk workload, such as a ``log``, doesn't wait for recent steps on its accounts: those
+planned less than ``block_interval`` plus ``request_timeout`` earlier. A transfer or an acceptance
+takes this shortcut only if it is *covered*. Otherwise it may need money that is under way, and
+waits.
+"""
 
 from __future__ import annotations
 

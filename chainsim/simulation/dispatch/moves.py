@@ -8,6 +8,9 @@ way; if that then takes frozen holdings, a check fails.
 
 The plan's queues go on past a move that waits for an absent party. A step that needs the move's new
 account must not, since the ledger would refuse it.
+
+Each customer of a ``move`` has a *lane*, which runs as a verb of its own and holds up no round. A
+transfer of the lane is dropped if nothing is free.
 """
 
 from __future__ import annotations

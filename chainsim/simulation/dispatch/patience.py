@@ -1,4 +1,10 @@
-"""Detects unresponsive (absent) clients: those that get no result while the network serves."""
+"""Detects unresponsive (absent) clients: those that get no result while the network serves.
+
+A client is absent when the network has served for ``clients.patience`` without giving it a result.
+Parties that return together, or seconds apart, should act in the planned order. So a client that
+comes back is no longer absent, but it overtakes an absent party's step only when it has been back
+for ``clients.patience``.
+"""
 
 from __future__ import annotations
 

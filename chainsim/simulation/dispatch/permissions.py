@@ -1,4 +1,10 @@
-"""Follows the ledger's own register of parties, licences and seats."""
+"""Follows the ledger's own register of parties, licences and seats.
+
+The plan can't know which verbs fail. So it gives a verb every stage that its subject may lack, and
+every co-signer that may have a seat. With the register, the dispatcher drops the stages that are
+needless, and lets only members sign. The proposer and the voting key remain predictions; if they
+are wrong, the ledger refuses the change.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,11 @@
 A step that lacked funds is *credited* when a block brings its payer money that the plan puts first.
 A deferred step is *related* to a refusal if it is planned earlier and provides a key that the
 refusal lacks (``scenarios.plan.remedies``).
+
+A step that was refused for lack of a deferred one is sent again when that one has succeeded, or
+when the money has arrived from steps planned before it. Later money counts only to replace funds
+that overtaking steps have spent. A step with a ``reference`` has only one attempt, because the
+ledger keeps its first result.
 """
 
 from __future__ import annotations

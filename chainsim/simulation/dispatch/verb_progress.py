@@ -2,6 +2,8 @@
 
 After a refusal, the later steps are dropped, and the verb releases what it has reserved or opened.
 ``verb_run`` has the states of one verb; this module acts on their changes, and records them.
+
+That *clean-up* is outside the plan, so that positions in the plan stay valid.
 """
 
 from __future__ import annotations

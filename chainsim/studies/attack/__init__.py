@@ -1,1 +1,1 @@
-"""Shows what a coalition of validators could do to a market; README.md describes the stages."""
+"""Shows what a coalition of validators could do to a market; README.md shows the stages."""

@@ -1,4 +1,10 @@
-"""Runs an excerpt of a market as an ordinary scenario, and records what honest nodes saw."""
+"""Runs an excerpt of a market as an ordinary scenario, and records what honest nodes saw.
+
+An excerpt has the user's planned steps up to the attacked request, or up to a bid's deadline, as
+one script. The payments of long logs are left out, like steady workloads, so balances at a late
+freeze can differ from those of the whole scenario. A request counts as kept out if it is still
+waiting after f members could have been replaced as leaders, and after at least a minute.
+"""
 
 from __future__ import annotations
 

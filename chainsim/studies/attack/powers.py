@@ -1,4 +1,14 @@
-"""Finds what a group's keys can do without any validator, by trying each known way."""
+"""Finds what a group's keys can do without any validator, by trying each known way.
+
+Each sequence runs first with the members' own keys, and then with those that they can register or
+recover. Other parties send only ordinary business, such as a bid at par, which the evidence marks.
+One party stands for all that the rules treat alike, and a bill of two days for the market's debt,
+without its limits on supply or holders. Sequences take milliseconds, except for the one that fills
+the payment queue.
+
+``tests/properties/test_powers.py`` sends random transactions instead, and fails on a harm that no
+reported power explains.
+"""
 
 from __future__ import annotations
 

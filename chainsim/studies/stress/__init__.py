@@ -2,5 +2,5 @@
 
     outages ──> search ──> screening ──> confirmation ──> findings ──> page
 
-README.md describes each stage. ``chainsim stress`` and ``run --vary`` share all of them.
+``chainsim stress`` and ``run --vary`` share all stages. README.md has the accuracy of screening.
 """

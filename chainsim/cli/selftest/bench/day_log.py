@@ -1,4 +1,8 @@
-"""The benchmark of a replayed log: a day of payments between 50 banks, from a CSV file."""
+"""The benchmark of a replayed log: a day of payments between 50 banks, from a CSV file.
+
+The rows ``log-N`` replay N payments in a shortened day, so that a block holds 20 of them. They use
+four validators with fast signatures, and include loading, trace and all checks.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Benchmarks of a complete simulated network: PBFT, ledger, durable log, checks and trace."""
+"""Benchmarks of a complete simulated network: PBFT, ledger, durable log, checks and trace.
+
+A *decision* is a block of one transaction.
+"""
 
 from __future__ import annotations
 

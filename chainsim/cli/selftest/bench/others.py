@@ -1,4 +1,8 @@
-"""Benchmarks of sweeps, standalone ledger execution and command start-up."""
+"""Benchmarks of sweeps, standalone ledger execution and command start-up.
+
+The ``explore`` rows run ``explore-base`` with all checks and the specification. An external
+protocol gets its events one at a time, since each answer may change what comes next.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The benchmark of a retail bond: subscription, one coupon and redemption for many holders."""
+"""The benchmark of a retail bond: subscription, one coupon and redemption for many holders.
+
+The rows ``retail-N`` have N investors; those for a million run only by name. They use four
+validators with fast signatures, and include loading, trace and all checks.
+"""
 
 from __future__ import annotations
 

@@ -20,7 +20,8 @@ class Burden(NamedTuple):
     failed: Sum
     late: Sum
     extra_liquidity: int | None
-    """The largest rise in its net debit on any day; None if that is unknown."""
+    """The largest rise in its net debit on any day; None if that is unknown, because the summary
+    keeps only the 30 largest rises."""
 
 
 class PartyTable(NamedTuple):

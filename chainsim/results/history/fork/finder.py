@@ -1,4 +1,10 @@
-"""Builds the ``Fork`` of a run, during it or at its end."""
+"""Builds the ``Fork`` of a run, during it or at its end.
+
+The run's chain grows along one branch. If another is longer at the end, or leads by a margin that
+doubles each time, the chain switches to it. ``Measurement`` then replaces the audit, each
+``ChainProperty`` and the log of settlements, and gives them that branch from genesis, so keep no
+reference to them. A ``BlockProperty`` sees all branches, and is never replaced.
+"""
 
 from __future__ import annotations
 

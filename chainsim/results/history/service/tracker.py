@@ -3,6 +3,12 @@
 The service is down while no party with business in the plan could get a fresh transaction final
 under that day's date, even from a healthy machine. Three things show that: faults that rule it out
 (``blockages``), work that waits in vain (``gaps``), and a day that is not opened in time.
+
+If no request meets a fault, the run can't show a gap. And a gap shows only a part of its outage, so
+a long one is extended back over the fault that caused it. Suppose that a Byzantine fault lasts from
+10 s to 100 s, a request is sent at 40 s, and nothing is served until the fault ends. The stall then
+counts from 10 s. Under a selective censor it counts from 40 s, since other requests might have
+passed.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A payment is *plain* if nothing but its cash, its deadline and a full queue can stop it, however an
 outage delays or reorders the steps.
+
+The fast path hands such payments straight to the ledger's queue. Each stress test first runs
+without faults on both paths. If they differ, it falls back to the ordinary one, and says so.
 """
 
 from __future__ import annotations

@@ -1,4 +1,20 @@
-"""Refuses to screen what a schedule of outages can't express."""
+"""Refuses to screen what a schedule of outages can't express.
+
+``stress`` runs these cases in full, and ``run --screen`` refuses them:
+
+- Faults other than ``crash``, ``pause``, ``isolate`` and a symmetric ``partition``, and a lost
+  disk: their effect is more than a period without service.
+- ``when``, ``primary`` and ``random:N``: the start or the target is known only during a full run.
+- A load under which a network of half the speed would keep a request waiting for a minute: near the
+  capacity, waits depend on consensus.
+- Days shorter than ``calendar.day = "24h"``: latencies decide what is late.
+- ``--rank`` by a figure that is not money, or a scenario without assets: only money is measured.
+- An external protocol: its process can't be shared among the rows.
+- A step with an entry node of its own, and the verbs ``admit`` and ``expel``.
+
+Both commands run a market in full if only its run shows the obstacle: the ledger changes its
+validators, or an authority's order races with what it blocks.
+"""
 
 from __future__ import annotations
 

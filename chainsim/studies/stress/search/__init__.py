@@ -7,4 +7,8 @@ the same first instruction, but ends sooner. ``own_starts`` lists those starts, 
 just before a deadline. ``sketch`` tries one in milliseconds, on the ledger's queue alone. ``worst``
 lets screening decide among the best or, if the market has business that a sketch only replays,
 among all that its budget allows. No amount of a sketch is ever shown.
+
+A target is *beyond the budget* unless screening, or a sketch of all the business, has tried each of
+its starts. The search can miss a target's worst start. ``make acceptance AREA=worst-starts``
+measures by how much: it screens a one-hour outage at every minute of 20 small markets.
 """
