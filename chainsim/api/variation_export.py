@@ -57,7 +57,23 @@ def _cell(value: object) -> object:
 def as_json(
     rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()
 ) -> dict[str, object]:
-    """The results of ``run --vary`` for JSON: every run, and any capacity that was found."""
+    """The results of ``run --vary`` for JSON: every run, and any capacity that was found.
+
+    - ``runs``: One object for each run; in a ranking, the worst first.
+    - ``rising``: In each run, the sorted names of the figures that are only lower bounds.
+    - ``setting``, ``limit``: In a capacity search, the path that is searched, and the limit.
+    - ``seeds``: The fields of a capacity search for each seed. The top level has them for the seed
+      with the lowest result.
+    - ``failure``: In each run of a search, and in its CSV, the reason why the value failed; empty
+      if it passed.
+
+    The commands add these fields:
+
+    - ``interrupted``: True after Ctrl-C.
+    - ``ranked_by``: The figure of a ranking.
+    - ``searches``: If another setting has a list of values, one search for each, with its
+      ``point``.
+    """
     rows = [
         replace(row, money=_exported(row.money), estimate=row.estimate and _exported(row.estimate))
         for row in rows
@@ -79,6 +95,20 @@ def as_json(
 
 
 def _capacity(found: OneSeed) -> dict[str, object]:
+    """The result of a capacity search with one seed.
+
+    - ``seed``: The seed of this search.
+    - ``holds_up_to``: The result; null after Ctrl-C. In CSV, each line has that of its own seed.
+    - ``load_us``: The length of the load that confirmed the result.
+    - ``fails_at``: The lowest value that failed.
+    - ``failure``: ``limit`` if that value missed the limit or failed a check, or ``backlog`` if the
+      network didn't keep up.
+    - ``overloaded``: The estimated throughput under overload, if it caps the result.
+    - ``bottleneck``: What limits the capacity.
+    - ``interrupted``: Whether the search was stopped before its end.
+    - ``passed_so_far``: The best value so far. In an interrupted search, no long run has confirmed
+      it.
+    """
     passed, failed = found.passed, found.failed
     return {
         "seed": found.seed,

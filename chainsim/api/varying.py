@@ -39,7 +39,18 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
 def rank_cells(
     ranking: Ranking, command: Callable[[RunRow], str | None]
 ) -> tuple[list[RunRow], list[dict[str, object]]]:
-    """The runs in their ranked order, and the cells that the ranking adds to each."""
+    """The runs in their ranked order, and the cells that the ranking adds to each.
+
+    - ``rank``: The run's place, from 1 for the worst. Each asset that can't be converted has its
+      own ranking, and a run is listed once, at its worst rank.
+    - ``rank_value``, ``rank_asset``: The ranked figure, and its asset if it is money.
+    - ``rank_value_failed``, ``rank_value_late``: In a ranking by money, the failed and the late
+      value in that asset.
+    - ``command``: The command that repeats the run.
+    - ``screening``: With screening, ``screened``, or ``confirmed`` after a full run. A screened run
+      has no ``exit_code`` or latencies, and JUnit lists it as skipped.
+    - ``screened_value``: The ranked figure as screening estimated it.
+    """
     places = ranking.places()
     further = []
     for rank, asset, row in places:
@@ -97,7 +108,27 @@ def _money_cells(row: RunRow, assets: Iterable[str]) -> Iterator[tuple[str, obje
 
 
 def cells(row: RunRow) -> Iterator[tuple[str, object]]:
-    """The heading and value of each setting and figure of one run."""
+    """The heading and value of each setting and figure of one run.
+
+    - ``rising``: The figures that are only lower bounds, because requests were still pending at the
+      end.
+    - ``did_nothing``: The faults that had no effect; ``idle`` in JSON.
+    - ``load_us``, ``keeps_up``: The length of the steady load, and whether the network keeps up
+      with it.
+    - ``backlog_growth_per_hour``: The growth of the number of requests that are due but not final.
+    - ``bottleneck``: The ``description`` of the bottleneck.
+    - ``bottleneck_resource``, ``bottleneck_node``, ``bottleneck_work``, ``bottleneck_settings``:
+      The bottleneck's other fields.
+
+    ``csv_lines`` adds the columns of money:
+
+    - ``money_harms``: ``money.harms`` of the JSON. The column ``verdict`` covers only checks and
+      expectations.
+    - ``late_EUR_count``, ``late_EUR_minor``: For each asset, the count and the value of the
+      ``due``, ``on_time``, ``late``, ``failed`` and ``open`` settlements. A value that is partly
+      unknown is empty.
+    - ``value_held_up_EUR_minor``, ``mean_delay_EUR_us``: Each figure of money in each asset.
+    """
     for setting in map(parse_setting, row.point):
         if setting.path != "seed":  # already one of FIGURES
             yield setting.path, setting.value

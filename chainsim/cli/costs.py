@@ -57,6 +57,10 @@ def command(
     calendar.hours, --years, --market-hours or --business-days, the load runs only in the market
     hours of business days, and the network is idle otherwise. Exits with 1 if the network can't
     carry --trades.
+
+    The estimate covers one year, or up to 50 with --years. Its figures of disk space are the peak
+    of a validator's own files, an archive of every block, and the ledger's state, which a new node
+    fetches.
     """
     argument, source = _resolve(scenario, has_trades=trades is not None)
     loaded = load(argument, overrides, to_run=True)

@@ -123,6 +123,9 @@ def command(
     Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
     i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails, and with 1
     if no seed was judged, as when no run decided anything.
+
+    With --vary, the variants share --time evenly. Some seeds replace a varied window or latency,
+    and a row that ran exactly like the first is named.
     """
     from chainsim.api import junit as xml
     from chainsim.api.exploring import explore

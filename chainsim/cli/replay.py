@@ -54,6 +54,11 @@ def command(
     """Replay a recorded run. Exits with 5 if it differs from the recording.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. Nothing is written.
+
+    The filters of a timeline can be combined. They leave out heartbeats and other repetitions,
+    which --all shows. With a filter or --all, a run of the protocol alone also gets a timeline. A
+    long timeline keeps only the period before the violation; for an earlier one, add --until, and
+    --exec for an external protocol.
     """
     from chainsim.cli.progress import watching
     from chainsim.runs.replay import REAL, recorded_of, replay

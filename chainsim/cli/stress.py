@@ -100,6 +100,12 @@ def command(
 
     Each city, party and entry node is taken down in turn, all through the opening hours. These
     outages replace the scenario's own faults. The scenario needs assets and days of 24 hours.
+
+    A run must last 30 minutes beyond its outage, so a shorter scenario is lengthened. If that would
+    add transactions, late outages are left out with a warning instead.
+
+    The test's folder gets stress.html and rows.csv. --resume reads its journal.jsonl and
+    starts.jsonl.
     """
     from chainsim.api import variation_export
     from chainsim.api.stress import PAGE, RESUME, Options, StressJob

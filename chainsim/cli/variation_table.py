@@ -2,6 +2,26 @@
 
 A terminal gets one table of the main figures. In the full output, columns that don't fit go into
 further tables, which repeat the setting columns.
+
+A column that is not listed here shows the figure with that label. With ``--seeds``, amounts of
+money are those of the worst seed, and the other columns show the median.
+
+- ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
+  for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
+- ``failed``, ``late``, ``open``: The value and, in brackets, the number of such settlements.
+- ``value held up``: With ``expect.beside``, the figure ``value_held_up``, and how long that value
+  waited.
+- ``served``, ``keeps up``: The rate served and the verdict of a steady load: that of a varied
+  workload, or else the first. ``~`` marks an estimate.
+- ``outage in``: The number of seeds that had an outage.
+- ``result``: In a capacity search, whether the value ``passes``, ``misses`` the limit, or has a
+  backlog that ``grows``. ``unsure`` means that the longest load was too short to tell.
+- ``load for``: In a capacity search, the longest load with this value.
+- ``MB sent``: The total of megabytes sent, including by clients.
+- ``msgs``, ``kB``: The traffic per block among validators and observers, including checkpoints and
+  status messages.
+- ``signed``, ``checked``: The signatures per block that validators and observers made and verified,
+  including those of replies and requests.
 """
 
 from __future__ import annotations
@@ -74,7 +94,7 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
     "signed": _per_block(lambda row: row.signatures),
     "checked": _per_block(lambda row: row.verifications),
 }
-"""The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
+"""The columns of costs, in tenths."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 KEEPS_UP: Final = "keeps up"
 """The heading of the column that says whether the network keeps up, or else what limits it."""

@@ -20,9 +20,11 @@ class ExitCode(IntEnum):
     OK = 0
     """No check or expectation fails."""
     EXPECTATION = 1
-    """An expectation of the scenario fails, or no run of a sweep reached a verdict."""
+    """An expectation of the scenario fails, an expected violation doesn't occur, or no run of a
+    sweep reached a verdict."""
     USAGE = 2
-    """Bad usage or a bad scenario: nothing ran. Also a report or export that can't be written."""
+    """Bad usage or a bad scenario: nothing ran. Also a report or export that can't be written, and
+    ``node``, ``deploy`` or ``collect`` if it starts on a full disk."""
     SAFETY = 3
     """A safety property is violated."""
     LIVENESS = 4
@@ -32,7 +34,7 @@ class ExitCode(IntEnum):
     INTERNAL = 70
     """A bug in chainsim or in a user's protocol, behaviour or check, which leaves a traceback file;
     a full disk, except for reports, exports and deployed networks; or a search such as ``explore``
-    that lost its worker processes."""
+    that lost its worker processes or its cluster's scheduler."""
     INTERRUPTED = 130
     """Ctrl-C. What was done so far is kept, but a run that had not begun leaves no folder."""
 

@@ -48,7 +48,13 @@ class Note(str):
 
 
 def changed_by_hand(scenario: Scenario) -> Scenario:
-    """The scenario in which only safety, money, liveness and the user's checks can fail a run."""
+    """The scenario in which only safety, money, liveness and the user's checks can fail a run.
+
+    A missed step, or a missed ``balance``, ``receipts``, ``obligations``, ``refusals`` or
+    ``metric``, gives the verdict ``!``, which is ``unmet`` under ``--vary``; JUnit skips its case.
+    A missed limit on views, heights or messages, or another key such as ``within``, is only named
+    in the summary's row ``set aside``. ``--verbose`` also lists those that were met.
+    """
     expect = scenario.expect
     moved = stated(expect.with_advisory())
     names = tuple(dict.fromkeys((*(expect.set_aside or ()), *moved)))

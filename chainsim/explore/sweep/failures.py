@@ -1,4 +1,7 @@
-"""Groups the failures of a sweep, so that each bug is reported once."""
+"""Groups the failures of a sweep, so that each bug is reported once.
+
+Runs are grouped by their worst violation, and exceptions by their type and line.
+"""
 
 from __future__ import annotations
 

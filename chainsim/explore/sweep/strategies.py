@@ -200,7 +200,21 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         feedback=Search,
     ),
 }
-"""The strategies by name."""
+"""The strategies by name.
+
+- ``swarm``: The default, which mixes the other strategies.
+- ``random``: Faults of all kinds strike at random times.
+- ``aimed``: Faults react to messages, such as a crash just after a vote is sent.
+- ``locks``: Validators are locked on (bound to vote for) different blocks.
+- ``stale``: Messages of earlier views arrive, and leaders stall by repeating one message.
+- ``stages``: Several leaders in a row are cut off, each at a chosen point of the protocol.
+- ``twins``: Two copies of a validator share one key.
+- ``byzzfuzz``: The messages of one round are changed slightly.
+- ``pct``: Validators have changing priorities, and a low priority delays messages.
+- ``coverage``: Runs that reached new protocol states are varied.
+- ``protocol``: Each seed makes many quick runs of your protocol alone, which judge only safety.
+- ``ledger``: Varied transactions run on a ledger alone, without a network.
+"""
 OFFERED: Final = tuple(name for name in STRATEGIES if name != WORST)
 """The values of ``--strategy``. The option ``--worst`` selects the remaining one."""
 WITH_NETWORK: Final = tuple(name for name in OFFERED if STRATEGIES[name].has_network)

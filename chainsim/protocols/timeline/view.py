@@ -37,6 +37,27 @@ class View:
     """Formats a timeline's steps, cutting each message or record to ``length`` characters.
 
     The shortest form shows only the claims about ``key``, and always the decision of ``index``.
+    The lines have these marks:
+
+    - ``0.055067``: The virtual time in seconds, whatever the node's own clock shows.
+    - ``⋮``: Events before this one are left out.
+    - ``…``: Part of a long value is left out.
+    - ``●···``: One column per validator, with ``●`` at the validator that acts. ``━━━━`` is a
+      fault.
+    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. No event is
+      marked if the trace doesn't identify it.
+    - ``v1'``: The second copy of a Byzantine validator that runs twice (Twins).
+    - ``→``: The validator's responses in the order in which it returned them, or its note or
+      standard error. ``elected`` means that the node names itself leader.
+    - ``→ at 0.06:``: A Python ``Node`` waited for its disk, so the responses from here on came at
+      the time shown.
+    - ``(copy to v2 lost: partition)``: The network dropped the message, for this reason.
+    - ``(not sent)``: A crash or a Byzantine behaviour suppressed the message, or this twin isn't
+      connected to the receiver.
+    - ``(altered)``: The attacker changed or added this message.
+    - ``election (238 ms from 20.445998)``: A timer of 238 ms that was set at 20.445998 s.
+    - ``(sent at …)``: The message was under way for more than 50 ms.
+    - ``view``, ``sequence``: In the messages of built-in protocols, the term and the log index.
     """
 
     def __init__(

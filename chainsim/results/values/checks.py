@@ -133,7 +133,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ok: bool
     """False if the expectation fails the run."""
     wanted: str
-    """What was expected."""
+    """What was expected; ``ignore`` for an ignored expectation."""
     got: str
     """What the run had."""
     applicable: bool = True

@@ -36,6 +36,8 @@ class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     """The limit on throughput in a period of a run."""
 
     resource: Literal["cpu", "link", "downlink", "setting", "none"]
+    """A node's ``cpu``, ``link`` or ``downlink``, a ``setting``, or ``none`` if latency or a fault
+    decides."""
     node: NodeId = ""
     """The node with that CPU or link, or the client whose request window is full."""
     work: str = ""
@@ -43,6 +45,7 @@ class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     settings: tuple[str, ...] = ()
     """The scenario settings that determine the limit, the main one first."""
     description: str
+    """The limit in words."""
     busiest: Use | None = None
     """The busiest CPU or link that the network depends on, whether or not it is the limit."""
 

@@ -8,6 +8,10 @@ yields each run that it needs, so that its caller can run it anywhere and see th
 A bisected result at the edge of saturation is lowered by a margin of 2 %, and a rate by up to 10 %
 more. This is a precaution, and the result is no measured maximum.
 
+A predicted rate is 97 % of the rate served, and is confirmed for at least 2,000 requests and eight
+latencies. If that fails, the search bisects below it. The lowest rate that failed may be 35 % above
+the result. A bisected result is confirmed in a load ten times as long as the scenario's.
+
 A predicted rate begins with a probe of the range's high end, which has no checks and only chooses
 the first ordinary run.
 

@@ -4,6 +4,8 @@ Costs are measured in a run and extrapolated to the market hours of the projecte
 run, without load, stands for all other hours. Both use Ed25519, because the simulator's fast
 signatures are shorter. If the first run includes closed hours, their idle cost is deducted. If it
 stops before the end of its window (``results.window``), the idle cost of the rest is added.
+
+A load test (``--rate``) is measured from the start of its load until that load has drained.
 """
 
 from __future__ import annotations

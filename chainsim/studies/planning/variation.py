@@ -67,19 +67,26 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The measurements of one run with one setting and seed. A screened run has only money."""
 
     point: Point
+    """The varied settings, each as ``PATH=VALUE``."""
     seed: int
+    """The run's seed."""
     exit_code: int | None = None
     """The run's exit code; 0 also for a failure that the scenario expects."""
     verdict: Verdict
+    """``holds``, ``not judged``, ``screened``, ``unmet``, ``STALLS`` or ``UNSAFE``. It covers only
+    checks and expectations, so read ``money`` too."""
     metrics: dict[str, int]
-    """Values keyed as in ``scenarios.tables.metrics``; times in microseconds, rates per hour."""
+    """The figures by name; times are in microseconds, and rates per hour."""
     rising: frozenset[str]
     """Metrics that are only lower bounds, because requests were still pending at the end."""
     idle: tuple[str, ...]
     """Faults that had no effect, each with the reason."""
     offered_per_hour: int | None
+    """The figure ``offered_rate``."""
     sent_per_hour: int | None
+    """The figure ``sent_rate``."""
     final_per_hour: int | None
+    """The figure ``final_rate``."""
     bytes_sent: int | None = None
     """Total traffic, including clients and observers."""
     agreement_messages: int | None = None
@@ -93,6 +100,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     load_us: int | None = None
     """The length of the steady load; None, like ``backlog``, if no workload has a rate."""
     backlog: Backlog | None = None
+    """Whether the number of requests that are due but not final is ``growing``, and its
+    ``growth_per_hour``."""
     bottleneck: Bottleneck = Bottleneck(resource="none", description="not measured")
     """The bottleneck in the second half of the steady load, or else in the whole run."""
     failures: tuple[str, ...] = ()
@@ -102,7 +111,11 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     at_most: dict[str, int] = {}
     """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
     money: Money = Money()
-    """What was due and what became of it; ``verdict`` covers only checks and expectations."""
+    """What was due and what became of it. ``harms`` has any of ``failed``, ``late``, ``owed
+    overnight``, ``changed``, ``open`` and ``after hours``, and ``text`` describes them. ``totals``
+    has the count and the value of each asset's settlements by outcome. ``impacts`` and ``hold_ups``
+    are what the faults cost, and ``total_harm`` is the harm from any cause. In an estimate,
+    ``screening_path`` names the method: ``fast``, ``ordinary`` or ``fallback``."""
     estimate: Money | None = None
     """The result of the market alone, if this full run confirms a screened one."""
     halt_us: int = 0
@@ -111,7 +124,7 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """Warnings that the steps of a schedule name what the protocol doesn't have, that a user's
     check has no verdict, or that an expectation is missed without failing the run."""
     loads: tuple[ServedLoad, ...] = ()
-    """The outcome of each workload with a rate."""
+    """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
 
     @property
     def load(self) -> ServedLoad | None:

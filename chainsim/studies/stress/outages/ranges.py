@@ -1,8 +1,16 @@
 """The ranges of a stress test: all targets of one kind for a fault, and its starts in steps.
 
-faults[0].node=every:party,every:city
-faults[0].at=every:2h
-faults[0].at=2021-03-04T09:00..2021-03-04T17:00/30m
+    faults[0].node=every:party,every:city
+    faults[0].at=2021-03-04T09:00..2021-03-04T17:00/30m
+
+- ``every:party``: For ``node`` or ``nodes``, the client of each party. Crowds are left out, and so
+  are idle parties if there are over 100.
+- ``every:validator``, ``every:city``, ``every:owner``: For ``node`` or ``nodes``, each validator's
+  id, each ``city:NAME``, or each ``owner:NAME``.
+- ``every:STEP``: For ``at``, the market's opening on each day, and every ``STEP`` after it until
+  the close. With days shorter than 24 hours, the range ends at the last planned transaction.
+- ``FROM..TO/STEP``: For ``at``, ``FROM`` and every ``STEP`` after it, up to and including ``TO``.
+  Times at which the market is closed are skipped.
 """
 
 from __future__ import annotations
