@@ -2,6 +2,10 @@
 
 A *probe* is a further simulation without checks or results. It is offered one continuing load, and
 judges ever longer beginnings of it, so that it ends as soon as one of them has a verdict.
+
+The load lasts up to about 60 s or 10,000 requests, and has only the faults that began before the
+recorded load drained. Real, live and interrupted runs get no probe, and a replay keeps the recorded
+verdict.
 """
 
 from __future__ import annotations

@@ -388,7 +388,7 @@ _LISTED: Final[dict[str, Metric]] = {
     "messages_dropped": Metric("count", "messages that were lost", field="messages.dropped"),
     "load_throughput": Metric(
         "rate",
-        "the [rate served](#steady-loads) of the first workload with a `rate`",
+        "the rate at which the network served the first workload with a `rate`",
         label="served",
         lower_is_worse=True,
     ),

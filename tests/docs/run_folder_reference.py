@@ -17,7 +17,7 @@ from chainsim.results.values.money.market import Queues, Settlement
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.outcome import Outcome
-from chainsim.results.values.service.periods import Service
+from chainsim.results.values.service.periods import Absence, Service
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
 from chainsim.trace import records
@@ -41,6 +41,7 @@ SUMMARY = {
     "load": work.Load,
     "load.steady": ServedLoad,
     "service": Service,
+    "service.clients.absences": Absence,
     "settlement": Settlement,
     "settlement.obligations": Obligations,
     "settlement.value_date": ValueDate,

@@ -12,6 +12,7 @@ import pytest
 from scenarios import loader
 from scenarios.json_schema import json_schema
 from tests.docs.fields import members, section
+from tests.docs.listed_values import listing
 from tests.docs.pages import ROOT, rows
 
 SCENARIO = "docs/fields/scenario.md"
@@ -43,6 +44,14 @@ class Phase(StrEnum):
 def test_a_member_of_an_enum_without_a_description_cannot_be_listed() -> None:
     with pytest.raises(AssertionError, match=r"Phase\.CLOSED"):
         members("phase", Phase)
+
+
+@pytest.mark.parametrize("declared", [("open",), ("open", "closed", "allotted")])
+def test_a_list_that_differs_from_the_declared_values_is_refused(declared: tuple[str, ...]) -> None:
+    docstring = "The phase.\n\n- open: Bids are\n  accepted.\n- closed: It is over.\n"
+    assert "| `open` | Bids are accepted. |" in listing("phase", docstring, ("closed", "open"))
+    with pytest.raises(AssertionError, match="must describe"):
+        listing("phase", docstring, declared)
 
 
 @pytest.mark.parametrize("name", SETTINGS)

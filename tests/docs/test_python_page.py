@@ -26,8 +26,8 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     assert (tmp_path / "settled.png").read_bytes().startswith(b"\x89PNG")
     assert names["axes"].lines[0].get_ydata()[-1] == sum(names["paid"]["amount_minor"]) / 100
     assert list(names["latency"].index) == [0, 0.05]
-    reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")
-    section = reference.partition("## Requests")[2].partition("\n## ")[0]
+    reference = (ROOT / "docs/fields/run-folder.md").read_text("utf-8")
+    section = reference.partition("### The table requests")[2].partition("\n#")[0]
     named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))
     assert sorted(named) == sorted(names["run"].requests)
     listed = re.findall(r"^\| `(Run|Seats|Costs)\.(\w+)` \|.* \| (.*) \|$", REFERENCE, re.MULTILINE)

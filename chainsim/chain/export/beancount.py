@@ -3,6 +3,8 @@
 Each receipt with postings becomes a transaction on its business date. Minted and burned amounts
 balance against ``Equity:Issued``, genesis balances against ``Equity:Opening``. The journal ends by
 asserting every account's final balance. Currencies are in major units, other assets in minor units.
+
+Each taxed obligation gets a ``custom`` entry, with ``outcome``, ``gross``, ``tax`` and ``net``.
 """
 
 from __future__ import annotations

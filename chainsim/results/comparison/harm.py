@@ -3,6 +3,9 @@
 A business is an auction or offer, a coupon or redemption, or else a single row. Its harm is what it
 settles less, or less on time, than without faults, whichever rows make that up. A sale is measured
 in face value, so that a worse price is no harm.
+
+The summary still gives the cause of a missed order that another one replaced, and calls it "no net
+loss".
 """
 
 from __future__ import annotations

@@ -26,17 +26,27 @@ Kind = Literal[
 ]
 """The reason for a difference.
 
-- deadline: a step, a trade or a queued payment missed its deadline.
-- absent: a party was absent or censored, and the others went on without it or had to wait for it.
-- race: related steps that have no order among themselves were executed in another one.
-- reordered: a Byzantine leader swapped related steps within its block.
-- move: a ``move`` had left the account that a step used.
-- unfinished: a step or a deal was still open at the end of the run.
-- fault: a fault sent transactions of its own, as the revocation of a licence does.
-- outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
-- clock: a leader's clock put the ledger's time on the wrong side of a deadline.
-- slow: the network served, but was late to execute or answer a request that it had been sent.
-- unknown: none of these explains it.
+- absent: A party was absent or censored. The other parties went on without its transaction, or
+  waited for that transaction or for the money that it would have paid them. The cause names the
+  party and its step.
+- clock: A leader's wrong clock made a trade or queued payment expire too early or too late. The
+  cause names that validator.
+- deadline: A step came after its deadline, or a trade or queued payment expired. The cause names
+  that step.
+- race: Two related steps, such as two payments from one balance, swapped their order although
+  neither sender was absent. The cause names the step whose result changed first.
+- reordered: A leader with the behaviour ``reorder-transactions`` or ``spend-twice`` swapped two
+  related steps in its block. The cause names that validator.
+- move: A step used an account after a ``move`` had left it. It lacked what the move took, or
+  delivered to the old account. The cause names that step.
+- unfinished: A step, trade or payment was still open at the end. The cause names that step.
+- outage: An outage delayed a step or the cash that it needed, and no deadline passed. The cause
+  names a step only if that lacked the cash.
+- fault: A fault sent transactions, as ``revoke-licence`` and the attacks of clients do. This
+  includes later refusals for lack of that licence. The cause names the fault's transaction.
+- slow: There was no outage, but a request took longer than normal, as with lossy links or overload.
+  The cause names no step.
+- unknown: None of these explains the difference. The cause names the step.
 """
 MAX_CAUSES: Final = 4
 MAX_ROWS: Final = 200

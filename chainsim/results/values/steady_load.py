@@ -95,9 +95,13 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     outage_us: int = 0
     """The time without service in that period, or before it in the same opening hours."""
     delay: Delay | None = None
-    """The main cause of delay; set only if the network fell behind."""
+    """The main cause of delay; set only if the network fell behind. It is an ``outage`` or an
+    ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, the
+    clients' windows (``request_window``) or waits for ``earlier-steps``."""
     bottleneck: Bottleneck | None = None
-    """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured."""
+    """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured. Real
+    runs, interrupted runs and replays have none, so the summary may name just "the network" as
+    their limit."""
     needs_us: int | None = None
     """If the load was too short to tell: a length that may suffice."""
     kept_up_us: int | None = None

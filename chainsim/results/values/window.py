@@ -4,6 +4,9 @@ A simulation stops once no work is left, and any late event postpones that, even
 effect. So in real days the window follows from the scenario alone, and the idle rest of it counts.
 From schema 6 on, that holds for all days. Under older schemas with compressed days, ``duration`` is
 only a limit, which is often far beyond the work.
+
+Traffic and machines' load are measured only until the simulation stops. So is everything in an
+interrupted or real run.
 """
 
 from __future__ import annotations

@@ -152,7 +152,10 @@ def _is_own(
     away: Mapping[str, Spans],
 ) -> bool:
     """Whether a row's payer had to send it, and was away between its planned time and its due time
-    or earlier end. In a trade, either side counts."""
+    or earlier end. In a trade, either side counts.
+
+    Unsold bonds and late coupons are never the payer's own, so they always count as harm on others.
+    """
     step = row.plan.origin if row.plan.step is None else steps[row.plan.step]
     if step is None or step.plan is None:
         return False

@@ -59,7 +59,8 @@ def cut_off_outcome(row: Movement) -> str | None:
 
 
 def _missed_close(payments: Sequence[Movement], tokens: Decimals) -> MissedClose:
-    """Sum the payments that missed the day's close, overall and by sending party."""
+    """Sum the payments that missed the day's close, overall and by sending party. Refused payments
+    don't count, nor does any other business."""
     missed = [row for row in payments if cut_off_outcome(row) in ("late", "unpaid", "expired")]
     sent: dict[str, list[Movement]] = defaultdict(list)
     for row in missed:

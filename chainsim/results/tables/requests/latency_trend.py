@@ -11,6 +11,9 @@ latency is. Counts of results can't show that, because a short load fits into th
 
 The thresholds come from comparisons with loads of several minutes. Don't loosen them: one Raft
 network's latency rose for 25 s and then stayed flat.
+
+Time in which a client is down doesn't count. If it is still down at the end, the network isn't said
+to have kept up (``steady_loads``).
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Each bank's intraday credit of each day, from the debts in the audit's books.
 
 Draws and repayments are no rows of the table of settlements, so no total of that table has them.
+
+They change no net debit. Their waits count in ``finality_*``, but not in ``longest_wait`` or
+``submit_to_final_*``.
 """
 
 from __future__ import annotations

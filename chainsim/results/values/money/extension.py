@@ -14,10 +14,12 @@ import msgspec
 Kind = Literal["used", "needed", "impossible", "unknown"]
 """Whether an extension lets all outstanding rows keep their value date.
 
-- used: that of the scenario did.
-- needed: the scenario has none, or too short a one; ``needed_us`` would have been enough.
-- impossible: a row failed, or was still unsettled at its own deadline or at midnight.
-- unknown: the run ended while a row could still settle on its day.
+- used: Everything outstanding at the close settled within the scenario's extension.
+- needed: A longer extension would have been enough. With ``expect.beside``, it ignores settlements
+  that also fail, or are just as late, without the faults.
+- impossible: An outstanding settlement failed, or was unsettled at its own deadline or at midnight.
+- unknown: The run ended while a settlement could still complete that day. Let ``duration`` reach
+  midnight.
 """
 
 

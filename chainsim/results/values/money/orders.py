@@ -1,4 +1,9 @@
-"""The orders of authorities that stop settlements, and the value that escaped them."""
+"""The orders of authorities that stop settlements, and the value that escaped them.
+
+Seizures, bars, pauses, and changes of licences, claims, keys and limits count like freezes. A
+payment escapes an order also if its payer has made a ``move`` first. What is only moved to another
+custodian is not counted, and the run says so.
+"""
 
 from __future__ import annotations
 

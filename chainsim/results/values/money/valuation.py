@@ -1,4 +1,8 @@
-"""Converts amounts to the home currency, at the exchange rates that a scenario states."""
+"""Converts amounts to the home currency, at the exchange rates that a scenario states.
+
+A trade of two converted currencies counts once. Assets without a rate get figures of their own, so
+an expectation on ``mean_delay`` covers only what can be converted.
+"""
 
 from __future__ import annotations
 

@@ -22,6 +22,19 @@ from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.support.rng import PPM
 
 State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
+"""The state of the service in a period.
+
+- no-quorum: Down. Too few validators can exchange votes, whether or not any client is sending.
+- changing-leader: Down. Requests wait because the leader has failed or is being replaced. Raft's
+  first election counts only if it takes 10 s, or if an attempt fails after a fault has begun.
+- stalled: Down. A quorum exists but serves no one, for example because all parties are cut off or
+  the business day is not opened.
+- saturated: Slow. Results arrive, but requests keep waiting for at least a block interval plus a
+  time-out. The cause names the bottleneck.
+- serving: Up. The network works normally.
+- unknown: The traces of a deployment are missing, so all figures that follow from the periods are
+  unknown.
+"""
 LABELS: Final[dict[State, str]] = {
     "serving": "serving",
     "unknown": "unknown",
@@ -179,11 +192,19 @@ class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
     """A period in which one client was without service for a reason of its own."""
 
     from_us: int
+    """When the absence began."""
     until_us: int
+    """When it ended."""
     kind: ObstacleKind
+    """``down`` or ``paused`` if the client did not run, ``cut-off`` if faults on its own links
+    prevented it from getting results, or ``entry`` if all its entry nodes failed."""
     entry_nodes: Troubles = ()
+    """The state of each of those entry nodes."""
     began_by: Trigger | None = None
+    """The event that began it. Its ``kind`` is a ``fault``, its ``repair``, a ``restart`` or a site
+    switch (``move``)."""
     ended_by: Trigger | None = None
+    """The event that ended it, in the form of ``began_by``."""
     is_over: bool = True
     """False in a summary if the absence lasted to the end of the last period."""
 
@@ -231,7 +252,8 @@ class Service(msgspec.Struct, frozen=True):
 
     periods: tuple[Period, ...] = ()
     """The service periods. ``reason`` has the ``cause`` as data: ``kind``, ``nodes``, the indexes
-    of ``faults`` and ``ended_by``."""
+    of ``faults`` and ``ended_by``. If a doubled time-out prolonged an outage, it also has
+    ``timeout_us``, and in ``cap`` any setting that would have helped."""
     clients: tuple[ClientDowntime, ...] = ()
     """The ten clients with the most downtime: ``id``, ``down_us``, ``cut_off_us``, its part
     ``entry_us`` that ``entry_nodes`` caused, ``absences``."""

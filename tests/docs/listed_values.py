@@ -1,0 +1,86 @@
+"""Tabulates the values of ``Literal`` types and the columns of SQL tables.
+
+These can't have docstrings of their own, so the docstring below their declaration has a list with
+entries like ``- name, other: Meaning.``. It must describe each declared name exactly once.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import re
+from collections.abc import Callable, Iterable
+from functools import partial
+from itertools import pairwise
+from types import ModuleType
+from typing import get_args
+
+from chainsim.chain import schema
+from chainsim.results.tables.requests import table as requests
+from chainsim.results.values import changes
+from chainsim.results.values.money import extension, obligations
+from chainsim.results.values.service import periods
+from scenarios.syntax.descriptions import as_text
+from tests.docs.fields import table
+
+DESCRIBED_TABLES = ("requests", "service", "settlements", "obligations", "liquidity", "credit")
+
+
+def docstring_below(module: ModuleType, name: str) -> str:
+    """The docstring of a module's constant or type alias."""
+    body = ast.parse(inspect.getsource(module)).body
+    for declaration, below in pairwise(body):
+        match declaration, below:
+            case (
+                ast.AnnAssign(target=ast.Name(id=own)) | ast.Assign(targets=[ast.Name(id=own)]),
+                ast.Expr(value=ast.Constant(value=str(text))),
+            ) if own == name:
+                return text
+    raise AssertionError(f"{module.__name__}.{name} needs a docstring below its declaration")
+
+
+def entries(docstring: str) -> list[tuple[list[str], str]]:
+    """The names and the meaning of each entry in the list of a docstring."""
+    matches = re.findall(r"^- ([^:]+): (.+(?:\n  .+)*)", docstring, re.MULTILINE)
+    return [(names.split(", "), as_text(meaning)) for names, meaning in matches]
+
+
+def listing(heading: str, docstring: str, declared: Iterable[str]) -> str:
+    """The table of a docstring's list, which must describe exactly the ``declared`` names."""
+    described = sorted(name for names, _ in entries(docstring) for name in names)
+    expected = sorted(declared)
+    assert described == expected, f"the docstring must describe each of {expected} once"
+    rows = [(", ".join(f"`{name}`" for name in names), text) for names, text in entries(docstring)]
+    return table((heading, "meaning"), rows)
+
+
+def literal(heading: str, module: ModuleType, name: str) -> str:
+    """The table of the values of a ``Literal`` type."""
+    return listing(heading, docstring_below(module, name), get_args(getattr(module, name)))
+
+
+def columns() -> str:
+    """A section for each table that describes a run, with all paragraphs of its docstring."""
+    parts = []
+    for name in DESCRIBED_TABLES:
+        constant = f"_{name.upper()}"
+        declared = [column.split()[0] for column in getattr(schema, constant).split(",")]
+        parts.append(f"\n### The table {name}\n")
+        for paragraph in docstring_below(schema, constant).split("\n\n"):
+            if paragraph.startswith("- "):
+                parts.append(listing("column", paragraph, declared))
+            else:
+                parts.append(as_text(paragraph) + "\n")
+    return "\n".join(parts).replace("\n\n\n", "\n\n")
+
+
+GENERATED: dict[str, Callable[[], str]] = {
+    "request-outcomes": partial(literal, "`outcome`", requests, "Outcome"),
+    "service-states": partial(literal, "`state`", periods, "State"),
+    "settlement-kinds": partial(literal, "`kind`", obligations, "Kind"),
+    "settlement-outcomes": partial(literal, "`outcome`", obligations, "Outcome"),
+    "settlement-effects": partial(literal, "`effect`", obligations, "Effect"),
+    "extension-kinds": partial(literal, "`kind`", extension, "Kind"),
+    "cause-kinds": partial(literal, "`kind`", changes, "Kind"),
+    "table-columns": columns,
+}
