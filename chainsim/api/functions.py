@@ -140,8 +140,10 @@ def attack(
     or selectors such as ``role:exchange``. The sheet and the demonstrations are saved in ``out``.
 
     The result has ``answers``, ``findings``, ``verdict``, ``notes``, ``page`` and ``exit_code``.
+    For example, ``answers["halt"]`` is ``"yes"`` if the group halted the ledger in a run.
     Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
-    ``needs``, ``answer``, ``means`` and a ``demonstration``.
+    ``needs``, ``answer``, ``means`` and a ``demonstration``. ``findings.evidence`` has the
+    transactions that showed each power of the members' keys.
 
     chainsim/studies/attack/values.py declares all these fields.
     On the command line, Ctrl-C keeps the finished answers.

@@ -15,6 +15,7 @@ from chainsim.cli.list import _grouped
 from chainsim.cli.selftest.bench import runner
 from chainsim.cli.selftest.bench.measure import BenchRow
 from chainsim.protocols.external import wire
+from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
@@ -272,6 +273,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         [(f"`{code}`", example.__doc__ or "") for code, example in code_examples.EXAMPLES.items()],
     ),
     **command_reference.GENERATED,
+    "attack-answers": lambda: members("answer", Answer),
     "exit-codes": lambda: members("code", ExitCode),
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,

@@ -8,6 +8,9 @@ the payment queue.
 
 ``tests/properties/test_powers.py`` sends random transactions instead, and fails on a harm that no
 reported power explains.
+
+The ways are tried on the user's genesis and its rules, after the planned registrations and
+licences.
 """
 
 from __future__ import annotations

@@ -28,13 +28,17 @@ class Answer(StrEnum):
     """Whether the coalition reaches a goal."""
 
     YES = "yes"
+    """A run reached the goal, as honest validators and clients saw it."""
     NO = "no"
-    """The threshold excludes the goal, and the attack was made in a run and failed."""
+    """The group has too few seats, and the attack was made in a run and failed."""
     NOT_SHOWN = "not shown"
-    """The runs missed a goal that the threshold allows, or they decided nothing."""
+    """The runs missed a goal that is possible, or decided nothing. Treat the goal as possible."""
     NOT_EXCLUDED = "not excluded"
-    """Nothing prevents the goal, but there is no demonstration of it."""
+    """The goal is possible, and no run tries it, because nothing defends against it. A quorum, for
+    example, decides every block, and Raft trusts every validator. A member's role may also permit
+    the goal, or its entry node may hold back the opening of days and auctions."""
     NOT_APPLICABLE = "n/a"
+    """The scenario has no rival's bid, or no member has a licence."""
 
 
 class Means(StrEnum):

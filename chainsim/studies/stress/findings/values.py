@@ -110,9 +110,11 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     hold_up: LargestHoldUp | None
     """The largest hold-up, with its ``outage``."""
     failure: LargestFailure | None
-    """The largest failure, with its ``outage``."""
+    """The largest failure, with its ``outage``: the most value that never settled because of one.
+    Unsold bonds count at face value here, but at their price in a hold-up."""
     finish: LateFinish | None
-    """The latest finish: the ``outage`` after which settlement went on for longest."""
+    """The latest finish: the ``outage`` after which settlement went on for longest past the
+    close."""
     overrun: LateFinish | None
     """The outage in which most value settles after the close. It often starts earlier."""
     targets: tuple[Outage, ...]

@@ -211,7 +211,8 @@ class OutageGrid:
         selectors = selectors_of(market, words)
         if any(is_pairs(market, word) for word in words):
             self.has_pairs = True
-            # Only their own outages show which institutions are the most critical.
+            # Only their own outages show which institutions are the most critical. They are chosen
+            # among the parties, unless the user lists other targets too.
             if sum(PlannedOutage(target=(it,)).is_institution for it in selectors) < 2:
                 selectors = selectors_of(market, [*words, "party"])
         self.gaps.extend(untested_halves(market, words, selectors))
