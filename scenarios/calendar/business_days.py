@@ -4,6 +4,9 @@ All arithmetic with days goes through these classes. Their virtual time contains
 ``real_weeks`` adds the closed ones. The planned opening of a day (DAY_OPEN) is 00:00 on its date,
 and the time until the next opening stands for its 24 hours. The ledger's date follows as soon as
 the opening is executed, so it lags while the chain is stalled.
+
+If holidays take no time, later dates come earlier in the run. Dates in a scenario allow for the
+holidays that a script adds, but not for the random holidays of the ``market`` workload.
 """
 
 from __future__ import annotations

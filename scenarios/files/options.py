@@ -31,13 +31,16 @@ URGENT_IF: Final = "urgent if "
 SECOND_ID: Final = "second id"
 """The field of a further column with the meaning "id", such as a BIC beside a national code."""
 MAX_YEARS: Final = 200
+"""The maximum distance of a date in a file from the run."""
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A data file with parsing options. For most files, the name alone is enough."""
 
     file: str
-    """The file's path, relative to the scenario's folder."""
+    """The file's path, relative to the scenario's folder. The file may have 50,000 rows and 32 MB,
+    or four times as much if it is a text file of latencies. A log may have 1,000,000 rows and 256
+    MB as text, and 100,000 rows below the header in a workbook."""
     text: str | None = None
     """The table itself, as inline CSV; ``file`` is then only a label. The API passes a DataFrame
     so."""
@@ -49,7 +52,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     decimal: DecimalMark | None = None
     """The decimal mark, for ambiguous numbers like 1.500."""
     dates: DateOrder | None = None
-    """The order of day, month and year in dates like 3/4/2021 and 210403."""
+    """The order of day, month and year in dates like 3/4/2021 and 210403. A date such as 15/03/27
+    always needs it; 27 means 2027."""
     rounding: Literal["half-even", "half-up", "down"] | None = None
     """The rounding of amounts with more decimals than their asset. Left out: they are refused."""
     measured: Literal["one-way", "round-trip"] | None = None
@@ -70,25 +74,31 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     negative: Literal["debit", "credit", "ignore"] | None = None
     """For a log with negative amounts. ``debit``: ``from`` pays the negative amounts and receives
     the positive ones. ``credit``: the reverse. ``ignore``: the parties' columns or the column
-    ``side`` give the direction. Rows with securities can't use ``debit`` or ``credit``."""
+    ``side`` give the direction. Rows with securities can't use ``debit`` or ``credit``. Amounts
+    such as ``-5``, ``(5)``, ``5.00-`` or ``5 Dr`` need this option."""
     weekends: Literal["monday", "next-business-day"] | None = None
     """For a log: ``monday`` moves the rows of a weekend to 00:00 on the first day after it, and
     ``next-business-day`` also avoids holidays. Settlement dates move likewise."""
     columns: dict[str, str | int] = {}
-    """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert", owner = 2
-    }``."""
+    """The header, or the number from 1, of each field's column:
+    ``{ amount = "Nennwert", owner = 2 }``. If the payments and trades of a log share columns, say
+    which holds a trade's buyer: ``{ buyer = "Debtor", seller = "Creditor" }``."""
     units: dict[str, str] = {}
     """The unit of each field, like ``{ amount = "EUR million" }``. ``"ones"`` means unscaled, and
     ``"5000"`` reads 3 as three bonds of 5,000 each. Prices and rates take ``"%"``, ``"fraction"``,
-    ``"bp"``, ``"per 1000"`` or ``"per unit"``."""
+    ``"bp"``, ``"per 1000"`` or ``"per unit"``. Name a token here, in the cell or in a currency
+    column, but not in a header or title. In a list of participants, the key is the column's header:
+    ``{ Reserves = "million" }``."""
     defaults: dict[str, str] = {}
     """The value of a field whose column is missing or empty, like ``{ custodian = "bank-a" }``."""
     names: dict[str, str] = {}
-    """The scenario's id for a name in the file, like ``{ "Habib Bank" = "bank-a" }``."""
+    """The scenario's id for a name in the file, like ``{ "Habib Bank" = "bank-a" }``. It also joins
+    two spellings of an undeclared name, which otherwise become two parties, with a warning."""
     where: dict[str, str] = {}
     """Reads only the rows with these cells, by header, like ``{ Tenor = "3-Month" }``. Letter case
     and spaces don't count, and ``"A|B"`` selects both values. The key ``section`` selects the rows
-    under a heading."""
+    under a heading. If it filters by a column of cities or countries, map that column too, as in
+    ``meanings = { City = "city" }`` or ``columns = { country = "Country" }``."""
     blanks: Literal["repeat", "empty"] | None = None
     """``repeat``: ``where`` reads an empty cell as the value above it, as if merged. ``empty``
     turns this off."""
@@ -109,10 +119,11 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     row_order: Literal["as-columns"] | None = None
     """For a matrix whose rows have no names: confirms that they are in the order of its columns."""
     meanings: dict[str, str] = {}
-    """The field that each column holds, by header: ``{ Nennwert = "amount", Branch = "ignore",
-    Status = "only open" }``. ``"ignore"`` leaves a column out, ``"*" = "ignore"`` all unknown ones,
-    and ``"only VALUE"`` reads only the rows with that value. A column without a header is called
-    like ``"column 3"``."""
+    """The field that each column holds, by header:
+    ``{ Nennwert = "amount", Branch = "ignore", Status = "only open" }``. ``"ignore"`` leaves a
+    column out, ``"*" = "ignore"`` all unknown ones, and ``"only VALUE"`` reads only the rows with
+    that value. A column without a header is called like ``"column 3"``. In a list of participants,
+    a column can also hold a currency or a series."""
     lines: dict[str, Literal["total", "record"]] = {}
     """Whether a row that may be a total is a ``total`` or an ordinary ``record``, by line: ``{ 14 =
     "total" }``."""

@@ -30,6 +30,7 @@ MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
 EXPANSION: Final = 10
 MAX_ROWS: Final = 50_000
+"""The maximum number of rows; ``FileTable.file`` gives the higher limits of logs and latencies."""
 MAX_COLUMNS: Final = 2_000
 MAX_CELLS: Final = 2_000_000
 """The maximum number of cells in a sheet, including empty ones."""

@@ -19,7 +19,8 @@ MAX_NODES: Final = 4095
 """The limit on validators, observers and clients together: event ids have 12 bits for a node."""
 FEW_PARTIES: Final = 100
 """With at most this many genesis parties, each gets a client, even if it sends nothing. A change of
-the workload then doesn't affect the random numbers of other clients."""
+the workload then doesn't affect the random numbers of other clients. The idle investors of a crowd
+get none."""
 
 
 def sending_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:

@@ -215,7 +215,12 @@ class HolderRateSpec(Table, frozen=True, kw_only=True):
 
 
 class TaxSpec(Table, frozen=True, kw_only=True):
-    """Withholding tax on a series' coupons or, if it has none, on its discount at redemption."""
+    """Withholding tax on a series' coupons or, if it has none, on its discount at redemption.
+
+    ``{ account = "mof/tax", rate = 15, countries = { AE = 10 }, holders = { fund = 0 } }``
+    withholds 15 % in general, 10 % from holders in the country ``AE``, and nothing from the party
+    ``fund``.
+    """
 
     account: AccountId
     """The tax authority's account."""
@@ -230,7 +235,12 @@ class TaxSpec(Table, frozen=True, kw_only=True):
 
 
 class TermsSpec(Table, frozen=True, kw_only=True):
-    """Conventions of a series; an omitted field keeps the value of its instrument."""
+    """Conventions of a series; an omitted field keeps the value of its instrument.
+
+    A US Treasury bill is a ``bill`` with
+    ``terms = { yield_basis = "discount", bids = "yield", pricing = "uniform" }``. A gilt is a
+    ``bond`` with ``terms = { record_days = 7 }``.
+    """
 
     coupon_type: terms.CouponType | None = None
     """A floating coupon is set by RATE_FIX; ``coupon`` is its rate before the first fixing. A
@@ -297,7 +307,10 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     id: str
     """The series id, for instance PIB-3Y-20AUG2023."""
     instrument: InstrumentName | None = None
-    """bond, bill, or a Pakistani preset: mtb (treasury bill), pib (bond), sukuk, commodity."""
+    """The preset of the terms: ``bond``, ``bill``, ``pib`` (Pakistan Investment Bond), ``mtb``
+    (Pakistan's Market Treasury Bill), ``sukuk`` (Ijara sukuk, an Islamic lease certificate), or
+    ``commodity`` (gold, wheat or the like, in thousandths of its ``unit``). Rules version 1 has no
+    ``terms``, and only Pakistan's instruments in PKR."""
     issue_date: datetime.date | None = None
     """The issue date, from which interest accrues. Left out, for a bond, bill, sukuk or commodity:
     the first business day."""
@@ -335,7 +348,8 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """As ``terms.first_coupon_date``, beside the other dates."""
     unit: str | None = None
     """For a commodity: the unit of its quantities and prices, such as tonne or barrel. Left out: a
-    fine ounce for a precious metal, and otherwise a nameless unit."""
+    fine ounce for a precious metal, and otherwise a nameless unit. An ``ounce`` is a fine troy
+    ounce."""
     price: Price | None = None
     """The price for ``issue``, ``sell`` and ``trades`` where they state none. For debt it is per
     100, without accrued interest; for a commodity per unit in the home currency, like ``"4000
@@ -384,7 +398,13 @@ def rates_per_usd(
 
 
 class PolicySpec(Table, frozen=True, kw_only=True):
-    """Market rules that public sources leave open. Omitted fields keep their defaults."""
+    """Market rules that Pakistan's published plans leave open. Omitted fields keep their defaults.
+
+    Policies are part of the genesis, so a running chain can't change them. Amounts other than
+    ``programme_cap`` are in the home currency. In a market without PKR, ``pro_rata_step`` defaults
+    to the security's denomination, and ``ncb_floor`` and ``ncb_limit`` are unset. These three
+    policies don't apply to securities in a foreign currency.
+    """
 
     programme_cap: Money | None = None
     """The maximum outstanding value of all debt and commodities, in USD at their issue-day rates.
@@ -437,14 +457,20 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     only workloads are ``requests``, ``clients``, which has three parties, ``c1`` to ``c3``, and no
     accounts."""
     calendar: Annotated[str | tuple[datetime.date, ...] | None, takes_file("calendar")] = None
-    """Bank holidays: the name of a shipped calendar, a list of dates, a file, or a calendar like
-    ``country:DE-HE`` or ``market:ECB``."""
+    """The days, besides the weekend, on which the market is closed. ``"pakistan-2021"`` is the
+    shipped list of Pakistan's bank holidays. ``"country:DE"`` or ``"country:DE-HE"`` gives the
+    public and bank holidays of a country or region, by ISO 3166 code; half-day holidays count as
+    business days. ``"market:ECB"`` gives the closing days of a payment system or exchange, such as
+    ``ECB``, ``NYSE``, ``XLON`` or ``PSX``. A file is a table or iCalendar. A list joins calendars
+    and dates: ``["market:ECB", "ours.ics", 2026-12-24]``."""
     currencies: tuple[str, ...] | None = None
     """The currencies of the ledger. Policies are in PKR if it is listed, otherwise in the first."""
     regulations_commenced: bool | None = None
     """Whether exchanges can apply for licences from the start."""
     parties: Annotated[tuple[PartySpec, ...], takes_file("parties")] = ()
-    """Parties to add or change, or a file with a list of participants."""
+    """Parties to add or change, or a file with a list of participants. To have both, give the file
+    as ``genesis.balances``. To set ``via`` for a party of that file, then declare it here with its
+    ``id``, ``name``, ``role`` and ``via``."""
     accounts: tuple[AccountSpec, ...] = ()
     """Accounts to add or change."""
     crowds: tuple[CrowdSpec, ...] = ()
@@ -456,7 +482,7 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     fx: tuple[FxSpec, ...] = ()
     """Exchange rates from before the first day."""
     policies: PolicySpec = PolicySpec()
-    """Market rules that public sources leave open: docs/reference/ledger.md."""
+    """Market rules that public sources leave open, such as the cap and the travel rule."""
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
@@ -465,7 +491,8 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, like ``{ USDC = 2 }``. At most 6 are
     allowed, so that USD 2 billion fits into one amount. Left out: a token is counted in whole
-    units."""
+    units. JSON, database columns and a loaded ``Scenario`` count minor units, so ``"1.63 USDC"`` is
+    163 there."""
     weekend: tuple[Weekday, ...] | None = None
     """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
     schema 3 or later, those of the countries and markets in ``calendar``; else Saturday and

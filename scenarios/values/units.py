@@ -4,26 +4,10 @@ Each unit type is an ``int`` (or ``str``) to the type checker, and carries in ``
 the name of the ``Unit`` that reads it from a file and writes it back. The loader looks that
 name up in ``UNITS``; the JSON Schema shows what is written, not what is kept.
 
-==============  ===================================  =============================
-type            written as                           kept as
-==============  ===================================  =============================
-Duration        "60us" "100ms" "2m" "1h" "90d" "2w"  microseconds, 0 or more
-                "1y", or a sum: "82h15m"
-SignedDuration  the same, or with a leading minus    microseconds
-Time            a duration, or 2027-03-29T10:15:00   microseconds since the start
-                "10:15" "2:30 PM", or a date
-HoldDays        30 "30d" "4w"                        days
-Hours           "09:00-15:00"                        the same text in canonical form
-Rate            "50/s" "10/m" "0.5/h"                events per hour
-Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
-Probability     0.05 "5%"                            parts per million, 0 to 10**6
-Factor          2.5                                  parts per million, 0 or more
-Percent         8.5 "8.5%"                           the number of percent
-ShareLimit      20 "20%" "none"                      the text "20%" or "none"
-Price           98.5 "98.5%"                         the number, per 100 of face value
-Money           "1000000.00 PKR"                     the same text in canonical form
-                or "1000.00 PHP RTB-31"
-==============  ===================================  =============================
+The docstring of each type, at the end of this module, says how a file writes it. Durations and
+times are kept in microseconds, rates in events per hour, bandwidths in bits per second, and
+probabilities and factors in parts per million. Hours, share limits and money stay text, in
+canonical form.
 """
 
 from __future__ import annotations
@@ -444,8 +428,13 @@ def takes_file(use: str) -> msgspec.Meta:
 
 # "x-unit" is the type written in a file; the JSON Schema uses it in place of "type".
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
+"""A number with its unit: ``"60us"``, ``"100ms"``, ``"120s"``, ``"2m"``, ``"1h"``, ``"90d"``,
+``"2w"``, ``"1y"`` (365 days), ``"82h15m"`` or ``"2 hours"``."""
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
+"""A duration that may have a leading minus: ``"-2s"``."""
 Time = Annotated[int, _text("time", _TIME, "2s")]
+"""A duration from the start of the run, or a local date and time: ``2027-03-29T10:15:00``,
+``"10:30"`` or ``"2:30 PM"``."""
 HoldDays = Annotated[
     int,
     msgspec.Meta(
@@ -458,11 +447,17 @@ HoldDays = Annotated[
         },
     ),
 ]
+"""A whole number of calendar days: ``30``, ``"30d"`` or ``"4w"``."""
 Hours = Annotated[str, _text("hours", _HOURS, "09:00-15:00")]
+"""The clock times of the opening and the close: ``"09:00-15:00"``."""
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]
+"""Events per second, minute or hour: ``"50/s"``, ``"10/m"`` or ``"3/h"``."""
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
+"""Bits per second: ``"64kbit/s"``, ``"100Mbit"``, ``"100Mbps"`` or ``"1Gbit"``."""
 Probability = Annotated[int, _number_or_percentage("probability", minimum=0, maximum=1)]
+"""A number from 0 to 1, or a percentage: ``0.05`` or ``"5%"``."""
 Percent = Annotated[Decimal, _number_or_percentage("percent")]
+"""A coupon, yield, spread or tax rate in percent: ``8.5`` or ``"8.5%"``, not ``0.085``."""
 ShareLimit = Annotated[
     str,
     msgspec.Meta(
@@ -473,13 +468,23 @@ ShareLimit = Annotated[
         },
     ),
 ]
+"""A share in percent, or no limit: ``20``, ``"20%"`` or ``"none"``."""
 Price = Annotated[Decimal, _number_or_percentage("price")]
+"""For debt, the price per 100 of face value: ``98.5`` or ``"98.5%"``."""
 Factor = Annotated[
     int,
     msgspec.Meta(extra={"unit": "factor"}, extra_json_schema={"x-unit": "number", "minimum": 0}),
 ]
+"""A number of 0 or more: ``2.5``."""
 Quantity = Annotated[
     int,
     msgspec.Meta(extra={"unit": "quantity"}, extra_json_schema={"x-unit": ["integer", "string"]}),
 ]
+"""A commodity's quantity with its unit, like ``"400 oz"``, or an integer of thousandths."""
 Money = Annotated[str, _text("money", re.compile(r".*\d.*"), "1000000.00 PKR")]
+"""An amount of cash: ``"1,000,000.00 PKR"``, ``"2bn USD"`` or ``"Rs 5 crore"``. A bond counts by
+its face value: ``"5000.00 PKR PIB-3Y"``; without the currency, a decimal number is in major units
+(for a commodity, in its unit). A precious metal counts in troy ounces, ``"5 oz GOLD"``, so other
+weights such as ``"1 kg GOLD"`` are rounded to 0.001 oz. A commodity with a ``unit`` is written like
+``"1.5 tonnes WHEAT"`` or ``"1500 kg WHEAT"``. In the rules, workloads and transactions of one
+commodity, the unit is enough: ``max_balance = "50 oz"``."""

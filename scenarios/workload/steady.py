@@ -26,7 +26,8 @@ class Steady(Workload, frozen=True, kw_only=True):
 
     rate: Rate
     """The rate at which requests, transfers or trades arrive. It must come to a whole number per
-    hour, at least ``"1/h"``. For a few payments a day, use a script, or a workload for each day."""
+    hour, at least ``"1/h"``. For a few payments a day, use a script, or a workload for each day. A
+    workload submits at most 10,000,000 transactions."""
     start: Time = 1_000_000
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
@@ -38,7 +39,8 @@ class Steady(Workload, frozen=True, kw_only=True):
     at the same point between two blocks."""
     within_hours: bool | None = None
     """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
-    ``stop`` are given, otherwise true. The load always pauses on weekends and holidays."""
+    ``stop`` are given, otherwise true. The load always pauses on weekends and holidays. ``dvp`` and
+    ``trades`` start only trades that can finish before the close."""
 
     @property
     def each(self) -> int:

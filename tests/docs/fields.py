@@ -102,12 +102,13 @@ def _kind(type_: inspect.Type) -> str:
             kind = _unit(type_) or _kind(type_.type)
             return UNIT_WORDS.get(kind, kind) + (" or file" if is_file else "")
         case inspect.UnionType():
-            return " or ".join(_kind(it) for it in type_.types if type(it) is not inspect.NoneType)
+            kinds = (_kind(it) for it in type_.types if type(it) is not inspect.NoneType)
+            return " or ".join(dict.fromkeys(kinds))
         case inspect.VarTupleType():
             item = _kind(type_.item_type).replace("text", "name").replace("money", "amount")
-            return f"list of {item}" + ("" if item.endswith("`") else "s")
+            return "list of " + re.sub(r"(^| or )(\w+)", r"\1\2s", item)
         case inspect.LiteralType():
-            return " or ".join(f'`"{value}"`' for value in type_.values)
+            return " or ".join(f"`{json.dumps(value)}`" for value in type_.values)
         case inspect.IntType():
             low = "" if type_.ge is None else f" from {type_.ge}"
             return f"integer{low}" + (f" to {type_.le:,}" if type_.le else "")
@@ -121,7 +122,17 @@ def _unit(type_: inspect.Type) -> str | None:
 def _default(field: inspect.Field) -> str:
     if field.required:
         return "required"
-    if field.default in (None, msgspec.NODEFAULT, "", ()):
+    # The defaults of a nested table are in its own list.
+    is_table = isinstance(field.default, msgspec.Struct)
+    if is_table or field.default in (None, msgspec.NODEFAULT, "", ()):
         return ""
-    value = UNITS[unit].show(field.default) if (unit := _unit(field.type)) else field.default
-    return f"`{json.dumps(value) if isinstance(value, str | bool) else value}`"
+    return f"`{_written(field.default, field.type)}`"
+
+
+def _written(value: object, type_: inspect.Type) -> str:
+    """A value as a scenario file writes it."""
+    if isinstance(type_, inspect.VarTupleType) and isinstance(value, tuple):
+        return f"[{', '.join(_written(item, type_.item_type) for item in value)}]"
+    if unit := _unit(type_):
+        value = UNITS[unit].show(value)
+    return json.dumps(value) if isinstance(value, str | bool) else str(value)

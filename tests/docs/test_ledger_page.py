@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import fields
 
 from chainsim.checks import CHECKS
+from chainsim.results.values.money.market import Settlement
 from chainsim.runs.build import build
 from nodes.ledger.genesis import Policies
 from nodes.ledger.values import codes
@@ -18,8 +19,6 @@ from scenarios.tables.metrics import METRICS
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.fields import meaning
 from tests.docs.pages import ROOT
-
-PAGE = (ROOT / "docs/reference/ledger.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("code", sorted(EXAMPLES))
@@ -72,12 +71,10 @@ def test_every_policy_of_the_ledger_is_a_documented_setting() -> None:
 
 
 @pytest.mark.slow
-def test_ledger_page_lists_every_market_measure() -> None:
+def test_description_of_the_market_measures_names_each_of_them() -> None:
     measured = build(load("quick", overrides=["consensus.signatures=fast"])).run().market
-    section = PAGE.split("\n## Measures\n")[1].split("\n## ")[0]
-    named = [
-        name for line in re.findall(r"^- .*$", section, re.M) for name in line.split("`")[1::2]
-    ]
+    names = meaning(Settlement, "market").split("`")[1::2]
+    named = [name for name in names if name not in ("_us", "unrecovered")]
     assert sorted(named) == sorted(name.removesuffix("_us") for name in measured)
     assert set(named) <= set(METRICS)
 

@@ -1,4 +1,7 @@
-"""Holidays from a table with a column of dates, or a bare list of dates."""
+"""Holidays from a table with a column of dates, or a bare list of dates.
+
+A single column of the holidays' names needs no option, whatever its header.
+"""
 
 from __future__ import annotations
 

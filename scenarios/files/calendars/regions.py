@@ -8,6 +8,9 @@ in ``CATEGORIES`` or ``SUMMARY``, as in "Epiphany (BW, BY)".
 
 The words "all" and "NAT" also mean all regions, and "all except Hesse" is understood. In ``where``,
 ``"Germany|Hesse"`` selects both names, and ``"national"`` only the holidays of all regions.
+
+A file with regions is refused until ``where`` chooses one, which also keeps the national holidays.
+``ignore = ["State"]`` keeps the holidays of all regions.
 """
 
 from __future__ import annotations

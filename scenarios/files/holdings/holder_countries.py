@@ -3,6 +3,10 @@
 Releases up to 0.14.0 had no such column, and loaded a file with one only if it stayed unread. Such
 a file must keep its result, so its header alone maps the column only where those releases refused
 the file. In all other cases, the file's summary says how to have the column read.
+
+A blank cell takes ``genesis.country``, if that is set. Otherwise, as with "N/A" or "#N/A", a new
+holder's country is unknown. ``where`` compares spellings, not countries, so "Poland" doesn't select
+"PL".
 """
 
 from __future__ import annotations

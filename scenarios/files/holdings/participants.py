@@ -9,6 +9,9 @@ BIC, the first gives the party's id.
 
 A row with only a name is a heading, unless the option ``lines`` marks it as a "record". The option
 ``names = { "N/A" = "nil" }`` reads N/A as zero.
+
+A blank balance is zero. A validator with the role ``central-bank`` or ``ministry`` becomes that
+party if the list has none.
 """
 
 from __future__ import annotations

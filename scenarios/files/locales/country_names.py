@@ -13,6 +13,9 @@ Marks for "no data", such as "S/D" and "n.c.", give no country. Numeric codes ar
 they look like dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
 
 The names are the English short names of ISO 3166, and those of the Unicode CLDR.
+
+"NC" is New Caledonia. A file with a mark or an ambiguous text is refused until an option such as
+``names = { "S/D" = "unknown" }`` translates it.
 """
 
 from __future__ import annotations

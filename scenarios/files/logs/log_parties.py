@@ -1,4 +1,7 @@
-"""Decides which party of a log's row pays or delivers, and adds the parties that are new."""
+"""Decides which party of a log's row pays or delivers, and adds the parties that are new.
+
+The columns of payer and payee must use the same kind of name, such as BICs.
+"""
 
 from __future__ import annotations
 

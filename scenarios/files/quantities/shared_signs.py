@@ -1,4 +1,7 @@
-"""Chooses the currency for a sign that several of a scenario's currencies use, such as $ or kr."""
+"""Chooses the currency for a sign that several of a scenario's currencies use, such as $ or kr.
+
+A sign means the currency that the file states, or else the scenario's only one with that sign.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Applies the scale and the currency in a table's titles and notes to a column of amounts."""
+"""Applies the scale and the currency in a table's titles and notes to a column of amounts.
+
+A title may say "in millions" in a language that chainsim doesn't know, so a file with a title but
+no scale gets a warning until the option ``units`` is set.
+"""
 
 from __future__ import annotations
 

@@ -227,9 +227,15 @@ class Settlement(msgspec.Struct, frozen=True, kw_only=True):
     long an extended auction stayed open after its planned close. ``close_delay_us`` is how late the
     auction was closed, if its deadline ``closes_at`` had already ended the bidding. ``late_bids``
     has any bids that came too late to count: ``bid``, ``bidder``, and whether the ledger still
-    ``accepted`` the bid."""
+    ``accepted`` the bid. Fields such as ``realised_pkr_m`` are in millions of the auction's
+    ``currency``, even if that is not PKR."""
     market: dict[str, int] = {}
-    """The measures of the market."""
+    """The figures of a market infrastructure, after the CPMI-IOSCO principles. Those of speed are
+    ``submit_to_final_p50``, ``submit_to_final_p99``, ``final_by_value_date_ppm`` and
+    ``late_coupon_days``. Those of outages are ``availability_ppm``, ``longest_recovery`` and
+    ``recovery_target``. The counts of errors must be 0: ``reverted_blocks``, ``half_settled_dvps``,
+    ``stranded_reservations`` and ``unlicensed_acts``. The names of times end in ``_us``. If an
+    outage never ends, there is also the key ``unrecovered``."""
     obligations: Obligations = Obligations()
     """What was owed, in minor units. Empty in a summary of release 0.2.0 or earlier, as is
     ``value_date``."""
