@@ -3,6 +3,7 @@
 #
 # A larger set also serves the smaller ones that it contains. A copy of the installed lock is the
 # stamp: while it equals the lock, nothing is done and no network touched.
+# The set quick installs pytest, without running the tests as make test does.
 # WHEELS=dir installs from that folder alone. PYTHON=path names the interpreter to use.
 # Plain POSIX sh: it must run on a bare Debian and on macOS.
 set -eu
@@ -32,6 +33,8 @@ can_make_venv() { "$1" -c 'import ensurepip, venv' 2>/dev/null; }
 healthy() { [ -n "$(version_of $venv/bin/python)" ] && $venv/bin/python -c 'import pip' 2>/dev/null; }
 
 # Prints the best usable interpreter: an optimised build if there is one, then the newest.
+# Python 3.15 is not listed, because make report and make test-slow would have to compile some
+# locked packages for it.
 # /usr/bin/python3 is listed because a version manager may shadow it on the PATH.
 find_python() {
     best='' best_rank=0 without='' without_version=0

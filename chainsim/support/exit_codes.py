@@ -54,7 +54,11 @@ def writing(target: object) -> Iterator[None]:
 
 
 def require_real_nodes() -> None:
-    """Raises ``Refused`` on Windows. Real nodes rely on the locks, signals and fsync of POSIX."""
+    """Raises ``Refused`` on Windows. Real nodes rely on the locks, signals and fsync of POSIX.
+
+    This concerns ``--real``, ``deploy``, ``node``, ``submit``, ``collect``, ``calibrate`` and
+    ``Party``.
+    """
     if system.IS_WINDOWS:
         raise Refused(
             "real nodes need Linux or macOS. On Windows, install chainsim in WSL (the Windows "

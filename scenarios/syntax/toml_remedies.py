@@ -39,6 +39,7 @@ _BY_LINE: Final = {
     r"""^[^=\[{]*=\s*[A-Za-z].*[,'"]""": "put the whole text in double quotes",
     r",\s*}": "remove the comma before }",
     r"""^(?:[^"']|"_*")*["'](?!_*")""": 'close the quote on this line; longer text takes """',
+    # Python 3.15 reads TOML 1.1, which allows an inline table on several lines.
     r"{[^}]*$": "a { table } must end on its line; for more lines, use a [header] or [[header]]",
 }
 """Remedies by a pattern of the line, in which strings are masked and the comment is removed."""

@@ -72,6 +72,7 @@ class ScreenedRuns(Runs):
         return super().is_complete and not self._unconfirmed()
 
     def _work(self, jobs: int, where: str, on_fallback: OnFallback) -> None:
+        # Windows can't fork, so each outage there repeats the start of the run, which is slower.
         if where == LOCAL and system.can_fork():
             with Forks[RunRow](jobs, self._report) as forks:
                 try:

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 
 def terminal_bytes(presses: Iterable[KeyPress]) -> bytes:
-    """The bytes that a terminal would send for the key presses of a Windows console."""
+    """The bytes that a terminal would send for the key presses of a Windows console. The old
+    console of Windows 10 doesn't mark pasted text, which therefore arrives as keys."""
     from prompt_toolkit.keys import Keys
 
     text = ""
