@@ -1,4 +1,46 @@
-"""Rules and value types for ``effects.Claim``, by which a protocol states its own invariants."""
+"""Rules and value types for ``effects.Claim``, by which a protocol states its own invariants.
+
+docs/reference/checks-and-claims.md has the rules, and the usual lemmas of a BFT protocol, in which
+H is the height and R the round. Adapt the lemmas as follows:
+
+- If rounds don't restart at each height, omit H from the values. If each round also has only one
+  slot, omit H from the keys too.
+- If several slots can be in progress at once, as in PBFT's window, use one key ``lock/H`` per slot.
+  In a round change, claim ``report/H/R`` for every slot of the window. Make a ``covers`` claim for
+  a slot only if every round-change message in the quorum reports on that slot.
+- If one leader decides many slots, one at a time, nodes may be at different heights during a view
+  change. Replace the key ``report/H/R`` with ``report/R``, whose value is ``[H, the lock's
+  round]``. Keep H in the value of ``lock`` too.
+- If a proposal counts as its leader's vote, claim that vote too. Make no ``backed`` claim for the
+  genesis block, which has no votes.
+
+These habits avoid false alarms:
+
+- Claim a vote before any node counts it, the voter included. Compute a message's claims when you
+  sign it, and emit them when you send it. In an external protocol, a claim that precedes the sync
+  of its write may outlive the vote in a crash.
+- Claim every stored vote again at boot, since the node may have crashed between storing and
+  claiming it.
+- Resend a round-change message with its original content, because only a node's first vote for
+  each key counts.
+- Don't claim the number of decided blocks, because a disk fault may destroy some of an honest
+  node's blocks.
+- Avoid ``grows`` with the scope ``cluster``, unless only one node claims the key: a slow node may
+  correctly claim a smaller value than a fast one.
+
+A listed voter counts if its vote matches, or if it is Byzantine and so could have signed anything.
+Omit ``by`` if the voters are unknown, as with a threshold signature. Weighted votes, and thresholds
+other than a quorum, are not supported. A vote still counts after its node has lost its disk. Claims
+outlast a change of the validator set, and a quorum of any set so far backs a claim.
+
+``same`` and ``backed`` accept values of any types. Under the other rules, values without an order,
+such as a number and a string, end the run with exit code 70. ``false`` and ``true`` count as 0 and
+1. Strings and bytes compare by code point, so "10" is below "9", and ``[1] < [1, 9] < [2]``.
+Dataclasses, structs, named tuples and enums compare by content, as block ids do. Objects of
+different classes are never equal, except that a named tuple may equal a tuple, and an ``IntEnum``
+an int. In an external protocol, a key has up to 256 characters, and a value up to 4,096 bytes of
+JSON.
+"""
 
 from __future__ import annotations
 

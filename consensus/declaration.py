@@ -126,7 +126,10 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``spend-twice`` and ``fake-payment`` need this."""
     specified: bool = False
     """Whether the protocol has PBFT's messages and rules, so that checks can judge each step, and
-    sweeps compare it with ``chainsim/checks/pbft_specification``. A subclass doesn't inherit it."""
+    sweeps compare it with ``chainsim/checks/pbft_specification``. A subclass doesn't inherit it
+    unless it repeats ``DECLARATION``. Some bugs, such as counting a signer twice, may be found only
+    by these checks. Without them, agreement and the other general properties are still checked, and
+    the command line lists the missing checks."""
     qbft_rules: bool = False
     """Whether the protocol has QBFT's messages and rules, so that checks can judge each step."""
     buffered: int = 0

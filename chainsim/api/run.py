@@ -51,6 +51,16 @@ def load(
     dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``. A fault can also
     be the text of ``--fault``, as in ``{"faults": ["crash node=primary at=5s"]}``.
 
+    Settings are ``{"network.loss": 0.05}`` or ``["network.loss=0.05"]``. A string is read as with
+    ``--set``. Numbers, dates, lists, dicts, ``timedelta`` and ``Path`` are values too, and so is
+    the class of your own protocol, behaviour or check, as in ``{"expect.checks": [MyCheck]}``.
+
+    A data file that a string names is found relative to the scenario's file. For a ``Path``, or if
+    the scenario has no file, the current directory is used. ``Run.warnings`` lists serious doubts
+    about its content. A DataFrame can replace any data file: ``{"genesis.balances": frame}``, or
+    with options ``{"file": frame, "where": {…}}``. Its index counts as a column, unless it is
+    unnamed and holds integers.
+
     The result is frozen, and the other functions and the test kit accept it. It has already read
     its data files and presets, such as ``besu``; to override these, pass a file or dict instead.
     """

@@ -81,7 +81,8 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     loss_ppm: int = 0
     """The share of messages that links lose without a ``Lost`` record."""
     loses_all_messages: bool = False
-    """Whether ``network.loss`` is 100 %, so that no request can ever reach a validator."""
+    """Whether ``network.loss`` is 100 %, so that no request can ever reach a validator. Open
+    requests then violate ``liveness`` without a wait for the bound."""
     fsync_us: int = 0
     """The longest fsync without any fault."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))

@@ -1,4 +1,7 @@
-"""Decides when to abandon a run that continues, after its end, to finish its open requests."""
+"""Decides when to abandon a run that continues, after its end, to finish its open requests.
+
+Liveness is then not judged. This happens when time-outs are far too short for a link.
+"""
 
 from __future__ import annotations
 

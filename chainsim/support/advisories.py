@@ -18,8 +18,8 @@ _NOT_USERS: Final = ("chainsim.", "contextlib", "collections", "trio.")
 
 
 class ScenarioWarning(UserWarning):
-    """A scenario is valid, but a part of it can't do what it says. Only a filter that names this
-    class turns the warning into an error."""
+    """A scenario is valid, but a part of it can't do what it says. The test kit gives this
+    warning too. Only a filter that names this class turns it into an error."""
 
 
 class NoVerdict(UserWarning):

@@ -1,7 +1,8 @@
 """The guard around a user's ``Node``, ``Check`` and ``Attack``, and around their import.
 
 It keeps prints out of results, ends endless loops, and turns ``sys.exit`` into an error. It catches
-mistakes, and is no sandbox.
+mistakes, and is no sandbox. A call may use 10 CPU seconds, or as many as ``CHAINSIM_EXEC_TIMEOUT``
+says. A bare ``except:`` in the user's code defeats that limit.
 """
 
 from __future__ import annotations

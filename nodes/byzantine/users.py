@@ -28,7 +28,9 @@ class Attack:
     """Base class of your own Byzantine behaviour, which a fault names as ``"module:Class"``.
 
     An honest validator runs as usual, but the attack decides what it sends. Each validator gets a
-    new instance whenever the fault begins. The instance survives the validator's crashes.
+    new instance whenever the fault begins. The instance survives the validator's crashes. Make
+    random choices with ``chance``, because other randomness, or state outside the instance, breaks
+    replays.
 
     ``message.TYPE`` is a name such as "pre-prepare", "commit" or "reply"; ``consensus.messages``
     has the classes. Proposals and votes have ``sender``, ``view``, ``sequence`` and ``digest``. A

@@ -22,7 +22,19 @@ HOOKS: Final = ("on_block", "on_vote", "on_view_change")
 
 class Check:
     """The base class of your own check. Override at least one ``on_`` method, and call ``fail``
-    when your rule is broken. Each run makes a new instance, without arguments."""
+    when your rule is broken. Each run makes a new instance, without arguments.
+
+    The methods get a ``Block``, a ``Vote`` or a ``ViewChange``. ``expect.checks`` names the class
+    as ``module:Class``; the Python API and ``cluster(checks=[…])`` also take the class itself.
+
+    Some runs can't apply a check:
+
+    - Raft, other opaque protocols and ``--strategy ledger`` refuse a check with ``on_vote`` or
+      ``on_view_change``. A default sweep skips it in its runs of the ledger alone.
+    - ``exhaust``, ``--strategy protocol`` and a ``[schedule]`` refuse ``expect.checks``.
+    - ``costs``, ``deploy``, screened runs and a default sweep's runs of the protocol alone skip
+      your checks, and the output says so.
+    """
 
     _on_failure: Callable[[str], None]
 

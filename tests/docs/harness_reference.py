@@ -1,4 +1,4 @@
-"""The tables of docs/reference/harness.md, from the docstrings of the classes that tests use."""
+"""The manual's lists for the test harness, from the declarations of what tests use."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from functools import cached_property
 
 from chainsim import Node, testing
+from chainsim.checks import CHECKS
 from chainsim.testing.party import SimulatedParty
 from chainsim.testing.readings import Readings
 from chainsim.testing.unused_hooks import HOOKS
@@ -94,6 +95,11 @@ def node() -> str:
     return f"{declared}\n{table(('member', 'summary'), members)}"
 
 
+def opaque_checks() -> str:
+    """The checks that need what an opaque protocol hides."""
+    return ", ".join(f"`{name}`" for name, check in CHECKS.items() if check.needs) + ".\n"
+
+
 def declaration() -> str:
     rows = [(f"`{name}`", meaning(Declaration, name)) for name in Declaration.__struct_fields__]
     return table(("field", "meaning"), rows)
@@ -111,4 +117,5 @@ TABLES: dict[str, Callable[[], str]] = {
     ),
     "replica-hooks": lambda: _members("hook", Replica, HOOKS),
     "declaration-fields": declaration,
+    "opaque-checks": opaque_checks,
 }

@@ -6,5 +6,8 @@ objection to the transaction, states the postings that it must have, and updates
 succeeded. A success with an objection violates the property that the objection names. A refusal
 without one violates ``no-wrongful-refusal``.
 
+A scenario in which no party has or could open an account skips these checks, including their audit
+of changes to the validator set.
+
 To cover a new transaction type, add its rule to the ``RULES`` of the property that it concerns.
 """

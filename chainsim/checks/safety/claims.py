@@ -1,7 +1,9 @@
 """No claim of an honest validator contradicts an earlier one, or relies on a false quorum.
 
 A claim is an invariant that the protocol states itself, such as "my vote in term 4 is v2". A run
-without claims doesn't list this property.
+without claims doesn't list this property. Claims change neither a run's timing nor its digest or
+trace; ``exhaust`` and deployed networks ignore them. Sweeps group violations by the first word of
+the key, and ``Finding.claims`` holds the offending claims.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 This is Election Safety in Ongaro and Ousterhout, "In Search of an Understandable Consensus
 Algorithm" (2014), figure 3. The check fails long before a fork, for example when a validator
-forgets its term or its vote in a restart.
+forgets its term or its vote in a restart. It applies if the protocol is crash-tolerant or opaque,
+or reports the milestone ``leader-elected``.
 """
 
 from __future__ import annotations

@@ -13,5 +13,6 @@ could sign within the bound may arrive anywhere at any time.
 - ``schedule``: a counterexample as a replayable file.
 
 Replicas are driven only through ``handle``. Two paths that leave all fields of a replica equal lead
-to one state. A path is extended by replaying it from the start, so no replica is copied.
+to one state. A path is extended by replaying it from the start, so no replica is copied. The
+protocol may be a subclass of PBFT's or QBFT's replica, whose own attributes then count as state.
 """
