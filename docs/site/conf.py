@@ -2,7 +2,8 @@
 
 The source folder is the repository's root, so a relative link means the same as on a git host.
 The sections of ``docs/README.md`` are the navigation, and the table of modules in
-``docs/reference/public-api.md`` selects what the API reference covers.
+``docs/reference/public-api.md`` selects what the API reference covers. The docstrings of those
+modules are reStructuredText.
 """
 
 import gc

@@ -1,6 +1,12 @@
 """Byzantine clients: one file per attack, each running alongside an honest client process.
 
-To add one, write a file with an ``Attack`` and a row in ``ATTACKS``.
+To add one:
+
+1. Write a file with an ``Attack``, and a row in ``ATTACKS``.
+2. In ``scenarios.faults.client``, add a ``ClientFault`` with that name as its tag to ``FAMILY``.
+   Sweeps then draw it.
+3. In ``tests/simulation/attacks/test_hostile_clients.py``, test that honest clients are served
+   meanwhile, and that the attack succeeds without the guard that stops it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,19 @@
 """The catalogue of faults that a scenario can inject.
 
-To add one, write its class in the module of its family, and list it in that module's ``FAMILY``.
+To add a fault:
+
+1. Write a subclass of ``Fault`` with ``tag="KIND"`` in the module of its family, and add it to that
+   module's ``FAMILY``. Give it a line in ``EXAMPLES`` in ``scenarios.reading.fault_line``. If it
+   affects a run before it begins, say so in ``chainsim.runs.branching``. Set ``STEADY`` only if it
+   neither counts, collects nor draws on an idle network, because idle time is then skipped.
+2. Let ``primitives()`` return its basic actions. If none fits, add one to ``primitives``, carry it
+   out in ``chainsim.simulation.faults``, and count its effects in the fault's ``Touched``.
+3. Add its generator to ``DRAWERS`` in ``chainsim.explore.generate.faults.drawing``, or a reason to
+   ``NO_DRAWER``. Clock faults go into ``rare_faults``, and changes of validators into
+   ``reconfiguration``. A new generator changes what each seed draws.
+4. Add a row to ``DISTURBANCES`` in ``tests/simulation/faults/disturbances.py``, and an invalid
+   example to ``tests/wrong_scenarios/faults.toml``. If it can leave a validator alone in a view
+   change, add it to ``ALONE`` in ``test_faults_heal.py``.
 """
 
 from __future__ import annotations

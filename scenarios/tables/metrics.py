@@ -1,6 +1,17 @@
 """Declares the figures of a run, once for expectations and for every output.
 
 ``chainsim.results.figures.formulas`` has the formula of each.
+
+To add a figure:
+
+1. Declare it in ``METRICS``.
+2. Add its formula to ``FORMULAS`` in that module, or for money to ``MONEY_FORMULAS`` in
+   ``chainsim.results.values.money.figures``. A figure of money reads a field of ``TotalHarm``,
+   ``HoldUp`` or ``Impact``, which full and screened runs compute alike. Stored runs lack a new
+   field, so its default must mean unknown.
+3. Test it with values that you worked out by hand, and add a bound that can fail to
+   ``tests/simulation/figures/test_gates.py``. Compute a headline figure a second way in
+   ``tests/properties/recount.py``.
 """
 
 from __future__ import annotations

@@ -6,8 +6,14 @@ expanded repeated auctions (``scenarios.programmes``). With opening hours, it co
 times of ``coupons``, ``offer`` and ``onboarding`` from the opening
 (``scenarios.rewriting.default_times``).
 
-To add one, write a struct with its scenario fields, ``submissions()`` and ``problems()``, and list
-it in ``WORKLOADS``.
+To add a workload:
+
+1. Write a subclass of ``Workload`` with its scenario fields, ``submissions()`` and ``problems()``,
+   and list it in ``WORKLOADS``. Bulk load overrides ``ordering()``. Give it a section in
+   docs/reference/verbs-and-workloads.md, whose block is generated from its docstrings.
+2. Test it, and add a wrong file to ``tests/wrong_scenarios/``.
+3. Add a row to ``tools/growth/rows.py``, and check with ``chainsim bench --growth ROW`` that its
+   cost is linear.
 """
 
 from __future__ import annotations

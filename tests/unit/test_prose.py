@@ -4,6 +4,10 @@ Prose is a string with a space, a constant that holds one, a field that holds te
 the result of a function that formats or words something. The rule forbids comparing it, searching
 it, splitting it and rewriting it. Ids, paths and codes have no spaces, and may be taken apart at
 their separators. The rule is syntactic, so it misses prose in a variable with an unlisted name.
+
+``prose_rules`` lists the packages that are read, and the exempt functions, such as the parsers of
+stored text. Some sentences are made early and kept: ``Story`` holds the clauses of a summary's
+opening, and summaries and journals store such texts.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Makes each party of generated markets absent in turn, and compares the final ledgers.
 
 ``python -m tools.acceptance.absences FIRST COUNT`` does that for other seeds, without a journal.
+
+One party is absent at a time. The markets have no tax, and no ``pay`` of debt across a record date.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Compares what generated runs say about Byzantine validators with what their traces show."""
+"""Compares what generated runs say about Byzantine validators with what their traces show.
+
+It covers only PBFT and QBFT.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Verifies the chains of generated runs, and measures what verification costs."""
+"""Verifies the chains of generated runs, and measures what verification costs.
+
+It looks only for false alarms; the suite makes the edits.
+"""
 
 from __future__ import annotations
 

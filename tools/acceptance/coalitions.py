@@ -1,4 +1,7 @@
-"""Runs ``chainsim attack`` with a random coalition on each shipped market and on generated ones."""
+"""Runs ``chainsim attack`` with a random coalition on each shipped market and on generated ones.
+
+Each market gets one coalition, and no remedies are tried above 16 validators.
+"""
 
 from __future__ import annotations
 

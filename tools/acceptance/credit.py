@@ -1,6 +1,8 @@
 """Compares runs of generated markets with credit and an outage with the model in ``credit_model``.
 
 ``python -m tools.acceptance.credit FIRST END`` prints the comparison for other seeds.
+
+The model has no trades, coupons or deadlines.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Draws the dashboard for each small shipped scenario, and compares its frames with the trace."""
+"""Draws the dashboard for each small shipped scenario, and compares its frames with the trace.
+
+It covers only the scenarios with fewer than ten validators.
+"""
 
 from __future__ import annotations
 

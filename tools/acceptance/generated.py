@@ -3,6 +3,12 @@
 Results are journalled under a hash of the source code: an interrupted sweep resumes, and a change
 of the code starts a new journal. Scenarios with an alarm are saved beside the journal as TOML.
 Exits 1 if there is an alarm, or if liveness is judged in less than 90 % of the scenarios.
+
+A message budget keeps runs cheap, so hour-long faults don't occur together with millisecond status
+intervals. A run that exceeds 150,000 simulated messages or 1,500,000 events is stopped and listed
+as not judged. With ``--besu``, a scenario has at most seven validators, of which at most f restart.
+With ``--days``, it is a small market in one to three real days, with fixed latencies so that
+figures can be compared exactly.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Covers sweeps of correct code with every strategy, determinism across hash seeds and Python versions
 (in ``.venv-*``), shrinking against reference scenarios, fork forensics, speed, and a quick mutation
 run. ``--sample N`` runs N seeds, and N items of each list.
+
+It takes hours, and no results are published.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Recounts the figures of money on generated markets, and tries ever longer outages on them.
 
 ``python -m tools.acceptance.money FIRST END`` prints the results for other seeds.
+
+The independent calculation starts from chainsim's table of settlements.
 """
 
 from __future__ import annotations

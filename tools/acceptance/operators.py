@@ -2,6 +2,8 @@
 
 A failed measurement keeps its folder, with the output of every command. ``--sample N`` runs N
 sequences. The released sources come from ``git archive``, so this needs the repository's history.
+
+At most one validator fails at a time, and a file-size limit stands in for a full disk.
 """
 
 from __future__ import annotations

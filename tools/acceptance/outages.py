@@ -3,6 +3,11 @@
 Each draw compares ``beside.changes`` with a calculation from the run's tables, and confirms each
 cause. ``python -m tools.acceptance.outages FIRST END`` prints the objections to other draws, each
 with the settings that reproduce it.
+
+A cause is confirmed if it is true and connected to the difference. That doesn't show that the cause
+was decisive, and is a weak test under dense random load. No draw has a fault that sends
+transactions. Under dense unordered load, a refusal that follows only indirectly from an absence can
+still be called a race.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@
 The releases come from the clone's history. The seeds follow from the source, so that each change
 meets new inputs. ``python -m tools.acceptance.previous SEED`` prints a market as a file, and
 ``CHAINSIM_COMPARED=COMMIT`` compares that commit in place of today's code.
+
+The markets have no faults, racing steps or random workloads. The finds and journals are of one
+flaw.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Compares what generated markets say about parties and outages with their traces."""
+"""Compares what generated markets say about parties and outages with their traces.
+
+Each market is compared with only one of report, dashboard, ``--vary`` and ``stress``.
+"""
 
 from __future__ import annotations
 

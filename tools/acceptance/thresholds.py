@@ -1,4 +1,8 @@
-"""Lets coalitions among 4 to 13 validators try each goal, at its threshold and just below it."""
+"""Lets coalitions among 4 to 13 validators try each goal, at its threshold and just below it.
+
+The network is quiet, and each attempt has two minutes. The attackers were developed on the same
+market and sizes, so the result is no score.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""The shipped behaviours. To add one, write a module with its class, and list the class here."""
+"""The shipped behaviours. To add one:
+
+1. Write a module with a ``Behaviour`` that changes events and effects, or a ``Rewriter`` that
+   replaces single messages. Add it at the end of the list here. Honest code must have no branch for
+   it.
+2. Add a row to ``DAMAGE`` in ``tests/simulation/attacks/byzantine_cases.py``: the property that it
+   breaks once a defence is removed from the protocol. ``STOPPED_BY`` names the rules that defend.
+"""
 
 from __future__ import annotations
 

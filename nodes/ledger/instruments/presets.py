@@ -2,6 +2,17 @@
 
 ``bond`` and ``bill`` are generic. The others are Pakistan's: the Investment Bond (``pib``), the
 Market Treasury Bill (``mtb``), the fixed-rental Ijara sukuk, and tokenised metal.
+
+To add an instrument:
+
+1. Add it to ``PRESETS``, and to ``InstrumentName``.
+2. A new convention is a field of ``Conventions``, ``Terms`` and ``TermsSpec``. In its formulas,
+   follow the rules for rounding in nodes/ledger/README.md ("Balances, cash and dates").
+3. Add the checks' own arithmetic to ``chainsim.checks.money.terms``, and a generator to
+   ``scenarios.workload.market.terms``.
+4. Compare it with QuantLib and published figures in
+   ``tests/unit/ledger/test_terms_against_quantlib.py``. Describe it in its docstring in
+   ``TermsSpec``, from which the manual's list of terms is generated.
 """
 
 from __future__ import annotations
