@@ -2,6 +2,17 @@
 
 ``stability`` says when a quorum is stable. Requests that stay open under other conditions are not
 judged, unless no protocol could serve them. The verdict names lagging validators that it excuses.
+
+Progress is required only while no fault impairs the client's links. From the last change to any
+process, link or clock, each client's oldest request must be final within
+
+    (P + 3 client retries + 16 steps + the scenario's clock errors
+       + the recovery time of ordered links) / (1-p)^4
+
+P is the declared ``progress_us``. Without one, it is 25 time-outs per member of a quorum, because
+randomised elections have no worst case. Steps and p are as in ``progress_bound``. Delay and loss
+extend the bound, but never suspend it: a protocol whose time-outs are too short for its network
+fails.
 """
 
 from __future__ import annotations

@@ -1,4 +1,20 @@
-"""The time within which a live quorum must serve a client or a lagging validator."""
+"""The time within which a live quorum must serve a client or a lagging validator.
+
+    B = (2^(r+2) T + 4 status intervals + 2 client retries + 4 A) / (1-p)^4
+
+- r is the largest number of consecutive leaders outside the quorum. Each of them doubles the
+  time-out.
+- T is the longest time-out that the protocol's rules allowed when the wait began, or the time that
+  an honest leader needs if that is longer: at least eight steps. A *step* is the network latency
+  plus the measured delay at CPU, link and disk.
+- A is one step of the client, plus the wait of requests for a validator's CPU.
+- p is the share of messages lost.
+
+The subclasses adapt B to each protocol. A requested view change starts B again.
+
+Because the delays are measured, overload extends B, and fails only ``expect.within``. Queues that
+retransmissions fill after the last protocol step don't count, so they cannot hide a deadlock.
+"""
 
 from __future__ import annotations
 

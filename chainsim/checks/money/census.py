@@ -1,4 +1,8 @@
-"""Counts the owners of a series that has limits on its holders. Amounts are in minor units."""
+"""Counts the owners of a series that has limits on its holders. Amounts are in minor units.
+
+The audit counts owners and holding periods from the postings, and after a recovery it recounts the
+inherited balances. The ledger's stored counts are only compared with the result.
+"""
 
 from __future__ import annotations
 

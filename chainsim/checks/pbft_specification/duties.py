@@ -10,6 +10,10 @@ counts only if, since the last one that counted,
 
 Virtual time plays no part, so pauses, queues and slow machines cannot cause a miss. Each ``owes_``
 function takes one reminder and describes the missed duty, or returns "".
+
+Rule 16 allows n-f-1 more reminders, because members answer in turns. No duty applies during state
+transfer, or with more than f Byzantine validators; a restart resets the counts.
+``chainsim.checks.conformance.reminders`` finds the reminders in the trace.
 """
 
 from __future__ import annotations

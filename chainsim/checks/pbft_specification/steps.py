@@ -1,6 +1,7 @@
 """The specification as a state machine that accepts or rejects each step of an honest validator.
 
 A step is validated by the rules in ``votes``, ``views`` and ``chain``, then added to the facts.
+Rule 33 is checked here.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Compares a replica's state after a boot with the votes and views that it had made durable.
 
 Later writes may have survived too, and a boot may take further steps. So each promise must be
-either restored or superseded.
+either restored or superseded. A boot that forgets a durable vote is a ``broken-promise``.
 """
 
 from __future__ import annotations

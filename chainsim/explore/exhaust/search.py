@@ -1,4 +1,10 @@
-"""Breadth-first search over global states, checking each for safety and deadlock."""
+"""Breadth-first search over global states, checking each for safety and deadlock.
+
+Honest replicas that lead no view within the bound are interchangeable. Without ``--plain``, votes
+for one digest are delivered together once they form a quorum, since fewer trigger no action.
+Likewise, a VIEW-CHANGE is delivered only when it triggers an action, or with the NEW-VIEW that
+names it. Tests compare this with the plain search in view 0, with and without an equivocator.
+"""
 
 from __future__ import annotations
 

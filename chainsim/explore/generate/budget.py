@@ -9,6 +9,8 @@ Two invariants must hold in every validator set that a run can reach:
 Drawn faults change the timing of a run, so the count is for the worst case: ``primary`` and
 ``random:N`` select validators that no other fault hits, and any membership change may be delayed
 or refused. If the base alone fails this count, drawn faults must not add to it.
+
+If the scenario alone may lose its quorum, only safety is judged.
 """
 
 from __future__ import annotations

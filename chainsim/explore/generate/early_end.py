@@ -2,6 +2,8 @@
 
 The result is an ordinary valid scenario with a shorter duration and fewer transactions. So a saved
 failure reproduces by itself, and the checks judge it like any other run.
+
+One seed in eleven runs to the end, where late damage may show.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Reduces a failing scenario to a minimal one."""
+"""Reduces a failing scenario to a minimal one.
+
+A failure keeps its ``category``: a livelock stays a livelock, and an exception keeps its line.
+"""
 
 from consensus.module_aliases import forward_attributes
 

@@ -1,4 +1,9 @@
-"""The choices of ``alter-messages``: which fields and certificates change, how, and for whom."""
+"""The choices of ``alter-messages``: which fields and certificates change, how, and for whom.
+
+Without ``receivers``, the attacker's messages to itself change too, so that it votes for its own
+false proposal. Without ``changes``, it draws changes and receivers at random, and also withholds
+messages and proposes rival batches. Each change is a note in the timeline.
+"""
 
 from __future__ import annotations
 

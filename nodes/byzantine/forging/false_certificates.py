@@ -1,4 +1,9 @@
-"""Builds false certificates for ``alter-messages``, without forging another validator's vote."""
+"""Builds false certificates for ``alter-messages``, without forging another validator's vote.
+
+Without ``changes``, several differently falsified copies precede a message with a certificate. The
+attacker never sends another validator's signature for something that it has not seen that validator
+sign.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 A change is written ``type.field=value``, like ``commit.epoch=next`` or
 ``view-change.checkpoints.sequence=older``. Fields of nested structs and of list items have a name
 of their own each, so new message types and protocols need no code here.
+
+The available fields depend on the protocol. A sweep enables up to a sixteenth of all changes at
+once, and shrinking keeps those that the failure needs.
 """
 
 from __future__ import annotations
