@@ -74,7 +74,9 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     count: Annotated[int, msgspec.Meta(ge=1, le=10**9)] = 1
     """The number of matching events needed to trigger the fault."""
     type: str | None = None
-    """With sent: only messages of this type, such as ``commit`` or ``packet:vote``."""
+    """With sent: only messages of this type, such as ``commit`` or ``packet:vote``.
+    ``{ event = "sent", node = "n2", type = "packet:vote", view = 4 }`` matches just after ``n2``
+    sends its vote in view 4."""
     since: Time | None = None
     """Only events from this time on."""
 
@@ -241,7 +243,13 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     """A fault that hits single nodes: ``node`` names one, ``nodes`` several."""
 
     node: Selector | None = None
-    """The affected node."""
+    """The affected node: an id, a display name such as ``"Central Bank"``, a position (``v0`` for
+    the first validator), ``leader`` or ``primary`` (of the highest active view), ``random:2`` (two
+    random validators), ``random:f``, ``role:exchange``, ``city:karachi``, ``owner:NAME`` or ``all``
+    (validators). An id goes before any other meaning, and a name that two nodes share is refused.
+    ``role:`` and ``random:`` pick only validators. ``owner:`` includes those that are added during
+    the run, and a validator without an ``owner`` is its own. In ``link``, ``clog``, ``flapping``
+    and ``mangle``, the field means the node's links in both directions."""
     nodes: tuple[Selector, ...] = ()
     """The affected nodes; an alternative to ``node``."""
 

@@ -51,7 +51,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     transactions: tuple[str, ...] = ()
     """Transaction types that are affected for every party, in addition to all of ``clients``. For
     veto, spend-twice and fake-payment, a transaction must match both lists instead. Left out: veto
-    attacks all types, and the other two TRANSFER and PAYMENT_QUEUE."""
+    attacks all types, and the other two TRANSFER and PAYMENT_QUEUE. To ``censor`` one transaction
+    of one party, give only ``clients``, and start the fault when that transaction is due."""
     delay: Duration | None = None
     """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
     the offset of their timestamps (bad-block-time), or the time between repetitions (stall-view;

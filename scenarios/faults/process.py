@@ -139,6 +139,12 @@ class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
     its error corrects it. The validator doesn't count as Byzantine. Under PBFT and QBFT it must
     stop voting once a stable checkpoint contradicts it. Raft never compares states. The fault works
     only with these three and their subclasses, and only in simulation.
+
+    More than f validators may diverge. One that has stopped voting needs a new disk and key. If no
+    quorum agrees on a checkpoint, the chain stalls ``consensus.window`` blocks after the last
+    stable one; a run that ends before this stall passes ``liveness`` with a warning. Checks and
+    figures of money use each block as correct software computes it. A difference between validators
+    that this fault doesn't explain is still a violation.
     """
 
     PHRASE = "{who} {was} hit by a software bug"

@@ -149,14 +149,18 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The number and times of the acts of each validator that this fault made Byzantine. Unset for
     other kinds of fault, and in runs stored by releases up to 0.9.0. Each entry has the ``node``,
     whether it ``attacked``, ``counts`` by act, ``first_us``, ``last_us``, ``began_as_leader``,
-    ``has_led``, and the reason for ``no_attack``."""
+    ``has_led``, and the reason for ``no_attack``. The acts are the messages that the validator
+    ``changed``, ``added`` or ``withheld``, the ``conflicting`` ones that it signed, and the
+    requests that it ``ignored``."""
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The members of a coalition that refused to sign a member's removal in this period. The line
     of the removal itself has them only if it failed for lack of signatures."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if no period of the fault met a request or an outage; unset up to release 0.15.0."""
+    """Set if no period of the fault met a request or an outage, or made a validator stop voting. A
+    client's attack, or a change of seats or keys, is a request itself. Unset up to release
+    0.15.0."""
 
     @property
     def no_effect(self) -> str:

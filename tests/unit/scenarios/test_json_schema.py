@@ -68,7 +68,9 @@ def test_every_schema_field_has_a_description() -> None:
 
 def test_field_description_includes_the_format_of_its_type() -> None:
     node = DEFS["Crash"]["properties"]["node"]["description"]
-    assert node.startswith("The affected node. Wanted: an id, primary, random:f")
+    own, _, of_type = node.partition(" Wanted: ")
+    assert own.startswith("The affected node")
+    assert of_type.startswith("an id, primary, random:f")
 
 
 TYPES: dict[str, tuple[type, ...]] = {

@@ -161,7 +161,15 @@ def to_hold_lead(scenario: Scenario, n: int) -> int:
 
 def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     """The threshold of each goal among ``n`` validators with the scenario's settings. That of a
-    faked payment holds only for clients without entry nodes."""
+    faked payment holds only for clients without entry nodes.
+
+    With two of six, the honest validators are still a quorum, so the coalition must depose each
+    honest leader before that leader commits a block.
+
+    Without QBFT's ``early_round_change``, a coalition can't force a view change: it needs n - Q + 1
+    members to keep a request out, and can fork only when it is a member's turn to lead. With
+    ``gossip``, one side of a fork may get the other side's block first.
+    """
     bound = configured_bound(scenario)
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
