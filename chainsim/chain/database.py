@@ -1,4 +1,7 @@
-"""Opens a ``chain.sqlite`` for reading."""
+"""Opens a ``chain.sqlite`` for reading.
+
+The lock of a database browser is ignored, unless the browser is in the middle of an edit.
+"""
 
 from __future__ import annotations
 

@@ -17,20 +17,20 @@ _OBLIGATIONS: Final = """
     planned_at TEXT, ended_at TEXT, tax NOT NULL, net, unit TEXT NOT NULL"""
 """The settlements that one account owed another.
 
-- kind, series, reference, outcome, reason, delay_us: As in the table ``settlements``, but an unsold
-  auction is ``failed``.
-- debtor, creditor: The account that owes the cash, and the account that is owed it.
-- amount, currency: The cash before tax.
-- quantity, unit: The securities, metal or second currency that are delivered in return. ``unit`` is
-  a currency, or a commodity's unit, which is counted in thousandths.
-- due_date, due_us: The deadline.
-- ended_us: When the obligation ended.
-- late_us, late_hours: The time past the deadline. ``late_hours`` counts each simulated day as 24
-  hours, even if it is compressed.
-- planned_us: When the scenario planned to pay it, if it did.
-- planned_at, ended_at: The local times.
-- tax, net: The tax that is withheld from a coupon or redemption, or would be if it were paid, and
-  ``amount`` less that tax.
+- ``kind``, ``series``, ``reference``, ``outcome``, ``reason``, ``delay_us``: As in the table
+  ``settlements``, but an unsold auction is ``failed``.
+- ``debtor``, ``creditor``: The account that owes the cash, and the account that is owed it.
+- ``amount``, ``currency``: The cash before tax.
+- ``quantity``, ``unit``: The securities, metal or second currency that are delivered in return.
+  ``unit`` is a currency, or a commodity's unit, which is counted in thousandths.
+- ``due_date``, ``due_us``: The deadline.
+- ``ended_us``: When the obligation ended.
+- ``late_us``, ``late_hours``: The time past the deadline. ``late_hours`` counts each simulated day
+  as 24 hours, even if it is compressed.
+- ``planned_us``: When the scenario planned to pay it, if it did.
+- ``planned_at``, ``ended_at``: The local times.
+- ``tax``, ``net``: The tax that is withheld from a coupon or redemption, or would be if it were
+  paid, and ``amount`` less that tax.
 
 The obligations in ``summary.json`` also have ``tax``, ``net``, ``quantity`` and ``unit``.
 """
@@ -63,6 +63,21 @@ CREATE TABLE obligations ({_OBLIGATIONS});
 CREATE INDEX receipts_by_code ON receipts (code);
 CREATE INDEX postings_by_account ON postings (account, asset);
 """
+"""The tables of the chain.
+
+- ``meta``: The run's scenario, seed, digest, version and chain id.
+- ``blocks``: Each block's header, and the view that decided it.
+- ``transactions``: Each ordered transaction: its sender, number, type, body as JSON, and
+  co-signers.
+- ``receipts``: Each receipt: its code, a detail in words, and further results such as a cut-off
+  price.
+- ``postings``: Each change of a balance, with the receipt that made it.
+- ``balances``: Each holding at the end; an account that was emptied keeps rows of zero. Exports add
+  the owner's ``country``, if it is known, and ``freeze``, the widest freeze on the holding:
+  ``party``, ``account``, ``amount``, empty, or ``unknown`` without the ledger's state.
+- ``votes``: Each signature in a block's commit certificate.
+- ``obligations``: Each settlement that one account owed another.
+"""
 
 SIGNED_SCHEMA: Final = """
 CREATE TABLE origin (
@@ -74,7 +89,15 @@ CREATE TABLE batches (height INTEGER PRIMARY KEY, batch BLOB NOT NULL);
 CREATE TABLE checkpoints (height INTEGER PRIMARY KEY, checkpoint BLOB NOT NULL);
 CREATE TABLE state (kind TEXT PRIMARY KEY, entries BLOB NOT NULL);
 """
-"""The binary tables, which exports leave out. Release 0.12.0 has all but ``state``."""
+"""The binary tables, which exports leave out. Release 0.12.0 has all but ``state``.
+
+- ``origin``: The chain's genesis and signature scheme, for verification. This table and the next
+  three are binary, and are not exported.
+- ``batches``: Each block's signed requests.
+- ``checkpoints``: Each stable or closing checkpoint, with its signatures.
+- ``state``: Each kind of entry in the ledger's final state. It is empty if the run used real
+  processes, or if no running validator had that state.
+"""
 
 BLOCK_TABLES: Final = {
     "transactions": "height, position",
@@ -97,35 +120,36 @@ _REQUESTS: Final = """
 """A row for each planned transaction, each repeated attempt, and each other request that a client
 sent.
 
-- client, party: The sender's node and party.
-- ticket: The request's position among that client's requests.
-- number, digest: Its number and its hash, once it is sent.
-- type: The transaction type.
-- source: The place in the scenario that plans it.
-- outcome: What had become of the request when the run ended.
-- code: The receipt's code or, without a result, the ``reason`` of the trace record ``refused``.
-- planned_us, due_us: Both hold the planned time. A request that no scenario plans has only
+- ``client``, ``party``: The sender's node and party.
+- ``ticket``: The request's position among that client's requests.
+- ``number``, ``digest``: Its number and its hash, once it is sent.
+- ``type``: The transaction type.
+- ``source``: The place in the scenario that plans it.
+- ``outcome``: What had become of the request when the run ended.
+- ``code``: The receipt's code or, without a result, the ``reason`` of the trace record ``refused``.
+- ``planned_us``, ``due_us``: Both hold the planned time. A request that no scenario plans has only
   ``due_us``.
-- start_us: The start of its wait.
-- sent_us, executed_us, final_us: When it was first sent, was first executed by a validator, and had
-  f+1 equal replies (or ``clients.replies``).
-- wait_us: The time from ``start_us`` to the result, the refusal or the end of the run. The next
+- ``start_us``: The start of its wait.
+- ``sent_us``, ``executed_us``, ``final_us``: When it was first sent, was first executed by a
+  validator, and had f+1 equal replies (or ``clients.replies``).
+- ``wait_us``: The time from ``start_us`` to the result, the refusal or the end of the run. The next
   seven columns add up to it.
-- held_us: The wait for earlier steps, or for an absent party.
-- client_down_us, window_us, client_cpu_us: Three waits before sending: the client was down or
-  paused; it had reached its limit of open requests (``genesis.policies.request_window``); its CPU
-  was busy.
-- pool_us, consensus_us, reply_us: Three waits after sending: until the request was proposed; then
-  until it was executed; then until the client had the result.
-- outage_us: The part of the wait in which the network was down.
-- uncounted_us, finality_us: The part of the wait that finality leaves out because a client was
-  down, and the rest of the wait. ``finality_us`` is empty if finality leaves the request out.
-- due_at, final_at: The local times.
-- payee, payment_minor, asset: For a planned payment: the account that receives it, and its amount.
-- cut_off_at, settled_at: For a payment under opening hours: the close by which it was due, and when
-  it settled.
-- cut_off_outcome: For such a payment: ``on-time``, ``late``, ``unpaid`` (it still waits after that
-  close), ``expired``, ``failed`` (refused for another reason), ``void`` or ``waiting``.
+- ``held_us``: The wait for earlier steps, or for an absent party.
+- ``client_down_us``, ``window_us``, ``client_cpu_us``: Three waits before sending: the client was
+  down or paused; it had reached its limit of open requests (``genesis.policies.request_window``);
+  its CPU was busy.
+- ``pool_us``, ``consensus_us``, ``reply_us``: Three waits after sending: until the request was
+  proposed; then until it was executed; then until the client had the result.
+- ``outage_us``: The part of the wait in which the network was down.
+- ``uncounted_us``, ``finality_us``: The part of the wait that finality leaves out because a client
+  was down, and the rest of the wait. ``finality_us`` is empty if finality leaves the request out.
+- ``due_at``, ``final_at``: The local times.
+- ``payee``, ``payment_minor``, ``asset``: For a planned payment: the account that receives it, and
+  its amount.
+- ``cut_off_at``, ``settled_at``: For a payment under opening hours: the close by which it was due,
+  and when it settled.
+- ``cut_off_outcome``: For such a payment: ``on-time``, ``late``, ``unpaid`` (it still waits after
+  that close), ``expired``, ``failed`` (refused for another reason), ``void`` or ``waiting``.
 """
 
 _SERVICE: Final = """
@@ -133,10 +157,10 @@ _SERVICE: Final = """
     length_us INTEGER NOT NULL, cause TEXT NOT NULL, from_at TEXT, until_at TEXT"""
 """The consecutive periods into which the state of the service divides a run.
 
-- state: The state of the service.
-- from_us, until_us, length_us: The period's start, end and length.
-- cause: The reason for the state, in words.
-- from_at, until_at: The local times.
+- ``state``: The state of the service.
+- ``from_us``, ``until_us``, ``length_us``: The period's start, end and length.
+- ``cause``: The reason for the state, in words.
+- ``from_at``, ``until_at``: The local times.
 """
 
 _SETTLEMENTS: Final = """
@@ -150,30 +174,30 @@ _SETTLEMENTS: Final = """
     baseline_settled_us INTEGER, urgent INTEGER NOT NULL, waited_us INTEGER"""
 """A row for every planned, owed or executed movement of value.
 
-- kind, series: The kind of movement, and the series that it concerns.
-- reference: The number of the coupon, or the id of the auction, offer, trade or payment.
-- payer, payee: The parties that own ``cash_from`` and ``cash_to``; the payer of a refund is the
-  issuer.
-- cash_from, cash_to, amount, currency: The cash leg. A mint has no source, and a burn no target.
-  Without cash, ``currency`` is empty.
-- delivery_from, delivery_to, delivery_asset, quantity: The asset that is delivered. Newly issued
-  securities have no source, and a redemption no target.
-- tax, tax_to: The part of ``amount`` that goes on from ``cash_to`` to the tax account, and that
-  account.
-- outcome, reason: What became of the settlement, and why it did not settle.
-- planned_us, due_us, settled_us: When it was planned to settle, was due, and settled.
+- ``kind``, ``series``: The kind of movement, and the series that it concerns.
+- ``reference``: The number of the coupon, or the id of the auction, offer, trade or payment.
+- ``payer``, ``payee``: The parties that own ``cash_from`` and ``cash_to``; the payer of a refund is
+  the issuer.
+- ``cash_from``, ``cash_to``, ``amount``, ``currency``: The cash leg. A mint has no source, and a
+  burn no target. Without cash, ``currency`` is empty.
+- ``delivery_from``, ``delivery_to``, ``delivery_asset``, ``quantity``: The asset that is delivered.
+  Newly issued securities have no source, and a redemption no target.
+- ``tax``, ``tax_to``: The part of ``amount`` that goes on from ``cash_to`` to the tax account, and
+  that account.
+- ``outcome``, ``reason``: What became of the settlement, and why it did not settle.
+- ``planned_us``, ``due_us``, ``settled_us``: When it was planned to settle, was due, and settled.
   ``settled_us`` is empty if nothing moved.
-- late_us: The time past ``due_us``.
-- delay_us: The time from the start of its wait until it settled.
-- waited_us: ``delay_us`` or, if it has not settled, the time until the scenario's end. It is empty
-  if the row was not to settle by then.
-- planned_at, due_at, settled_at: The local times.
-- source: The place in the scenario that plans a payment, trade, bid or ``issue``.
-- effect, cause: What the faults did to the settlement, and the root cause. Without
+- ``late_us``: The time past ``due_us``.
+- ``delay_us``: The time from the start of its wait until it settled.
+- ``waited_us``: ``delay_us`` or, if it has not settled, the time until the scenario's end. It is
+  empty if the row was not to settle by then.
+- ``planned_at``, ``due_at``, ``settled_at``: The local times.
+- ``source``: The place in the scenario that plans a payment, trade, bid or ``issue``.
+- ``effect``, ``cause``: What the faults did to the settlement, and the root cause. Without
   ``expect.beside``, a row has a cause only if a move overtook it, or an absence stopped its verb.
-- baseline_outcome, baseline_value, baseline_settled_us: The same settlement in the run without
-  faults. They are filled only if this row has an ``effect``, is late or failed.
-- urgent: 1 for an urgent payment, else 0.
+- ``baseline_outcome``, ``baseline_value``, ``baseline_settled_us``: The same settlement in the run
+  without faults. They are filled only if this row has an ``effect``, is late or failed.
+- ``urgent``: 1 for an urgent payment, else 0.
 """
 
 _LIQUIDITY: Final = """
@@ -181,14 +205,14 @@ _LIQUIDITY: Final = """
     lower_bound, upper_bound"""
 """Each party's need of liquidity. Parties without any net debit are left out.
 
-- date, party, currency: The day, party and currency of the need.
-- used: The party's largest net debit, over all its accounts and including mints and burns. Reserved
-  cash counts as paid until it is released, but frozen cash doesn't. Queued payments that settle
-  together count with their net amount.
-- baseline_used: With ``expect.beside``: the need without faults.
-- lower_bound, upper_bound: The bounds of the cash that the party would need if every settlement
-  happened at its planned time: its net debit at the close, and its largest net debit during the
-  day.
+- ``date``, ``party``, ``currency``: The day, party and currency of the need.
+- ``used``: The party's largest net debit, over all its accounts and including mints and burns.
+  Reserved cash counts as paid until it is released, but frozen cash doesn't. Queued payments that
+  settle together count with their net amount.
+- ``baseline_used``: With ``expect.beside``: the need without faults.
+- ``lower_bound``, ``upper_bound``: The bounds of the cash that the party would need if every
+  settlement happened at its planned time: its net debit at the close, and its largest net debit
+  during the day.
 """
 
 _CREDIT: Final = """
@@ -196,11 +220,12 @@ _CREDIT: Final = """
     overnight"""
 """Each bank's intraday credit. Only a run with credit has this table.
 
-- date, party, currency: The day, bank and currency of the credit.
-- line: The most that the bank had drawn, including any debt from the day before.
-- peak_use: The most by which its debt exceeded the free cash in the accounts that got the credit.
-- overnight: Its debt at midnight or at the run's end, even if only an outage kept it from repaying.
-  It is empty if the day was interrupted.
+- ``date``, ``party``, ``currency``: The day, bank and currency of the credit.
+- ``line``: The most that the bank had drawn, including any debt from the day before.
+- ``peak_use``: The most by which its debt exceeded the free cash in the accounts that got the
+  credit.
+- ``overnight``: Its debt at midnight or at the run's end, even if only an outage kept it from
+  repaying. It is empty if the day was interrupted.
 """
 
 RUN_TABLES: Final = {
@@ -217,7 +242,16 @@ RUN_TABLES: Final = {
     settled_us INTEGER, ledger_id TEXT NOT NULL, height INTEGER, position INTEGER,
     delay_us INTEGER, delay_minutes REAL""",
 }
-"""The columns of the tables that describe a run, and not its chain."""
+"""The columns of the tables that describe a run, and not its chain.
+
+- ``requests``: Each planned or sent transaction.
+- ``service``: Each service period.
+- ``settlements``: Each planned, owed or executed movement of value.
+- ``liquidity``: Each party's largest net debit of each day.
+- ``credit``: Each bank's credit of each day, if there was any.
+- ``party_names``: The ``name`` of each ``party`` whose id doesn't spell it.
+- ``log``: Each row of a replayed log, with its reference and outcome; only in such runs.
+"""
 
 NO_LEDGER: Final = "the protocol ran alone, without ledger or clients"
 """The reason why the tables of a run with a schedule are empty."""

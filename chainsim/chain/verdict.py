@@ -85,18 +85,26 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
     """The verdict on a stored chain. It is true if the chain is intact, and prints as text."""
 
     problem: Problem | None = None
+    """The first thing that is wrong, with its ``height`` and a ``message``, whose amounts are in
+    minor units."""
     chain: str = ""
     """The hash of the genesis."""
     height: int = 0
+    """The height of the last block that passed."""
     tip: str = ""
+    """The hash of that block."""
     state_root: str = ""
-    """The height, the hash and the state root of the last block that passed."""
+    """The state root of that block."""
     checked: Checked = msgspec.field(default_factory=Checked)
+    """The counts of what was checked, such as ``blocks``, ``votes`` and ``requests``."""
     unchecked: tuple[Unchecked, ...] = ()
+    """The checks that the stored data did not allow."""
     protocol: str = ""
+    """The consensus protocol."""
     signatures: str = ""
     """The name of the signature scheme."""
     seeded_keys: bool = False
+    """Whether the keys derive from the seed."""
     trusted_genesis: bool = False
     """Whether the genesis came from the user, and not only from the folder."""
     fork: str | None = None
@@ -121,6 +129,7 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def exit_code(self) -> ExitCode:
+        """The exit code of ``chainsim verify``."""
         return ExitCode.OK if self.intact else ExitCode.EXPECTATION
 
     def as_json(self) -> dict[str, object]:

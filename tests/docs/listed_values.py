@@ -1,7 +1,7 @@
 """Tabulates the values of ``Literal`` types and the columns of SQL tables.
 
-These can't have docstrings of their own, so the docstring below their declaration has a list with
-entries like ``- name, other: Meaning.``. It must describe each declared name exactly once.
+These can't have docstrings of their own, so the docstring below their declaration has a list in the
+form of ``listed_terms``. It must describe each declared name exactly once.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from chainsim.results.values.money import extension, obligations
 from chainsim.results.values.service import periods
 from scenarios.syntax.descriptions import as_text
 from tests.docs.fields import table
+from tests.docs.listed_terms import terms
 
 DESCRIBED_TABLES = ("requests", "service", "settlements", "obligations", "liquidity", "credit")
 
@@ -39,24 +40,25 @@ def docstring_below(module: ModuleType, name: str) -> str:
     raise AssertionError(f"{module.__name__}.{name} needs a docstring below its declaration")
 
 
-def entries(docstring: str) -> list[tuple[list[str], str]]:
-    """The names and the meaning of each entry in the list of a docstring."""
-    matches = re.findall(r"^- ([^:]+): (.+(?:\n  .+)*)", docstring, re.MULTILINE)
-    return [(names.split(", "), as_text(meaning)) for names, meaning in matches]
-
-
 def listing(heading: str, docstring: str, declared: Iterable[str]) -> str:
     """The table of a docstring's list, which must describe exactly the ``declared`` names."""
-    described = sorted(name for names, _ in entries(docstring) for name in names)
+    rows = terms(docstring, required=())
+    described = sorted(name for names, _ in rows for name in re.findall(r"`([^`]+)`", names))
     expected = sorted(declared)
     assert described == expected, f"the docstring must describe each of {expected} once"
-    rows = [(", ".join(f"`{name}`" for name in names), text) for names, text in entries(docstring)]
     return table((heading, "meaning"), rows)
 
 
 def literal(heading: str, module: ModuleType, name: str) -> str:
     """The table of the values of a ``Literal`` type."""
     return listing(heading, docstring_below(module, name), get_args(getattr(module, name)))
+
+
+def database_tables() -> str:
+    """The table of all tables of ``chain.sqlite``."""
+    created = re.findall(r"CREATE TABLE (\w+)", schema.SCHEMA + schema.SIGNED_SCHEMA)
+    docstrings = (docstring_below(schema, it) for it in ("SCHEMA", "RUN_TABLES", "SIGNED_SCHEMA"))
+    return listing("table", "\n".join(docstrings), (*created, *schema.RUN_TABLES))
 
 
 def columns() -> str:
@@ -66,9 +68,10 @@ def columns() -> str:
         constant = f"_{name.upper()}"
         declared = [column.split()[0] for column in getattr(schema, constant).split(",")]
         parts.append(f"\n### The table {name}\n")
-        for paragraph in docstring_below(schema, constant).split("\n\n"):
+        docstring = docstring_below(schema, constant)
+        for paragraph in docstring.split("\n\n"):
             if paragraph.startswith("- "):
-                parts.append(listing("column", paragraph, declared))
+                parts.append(listing("column", docstring, declared))
             else:
                 parts.append(as_text(paragraph) + "\n")
     return "\n".join(parts).replace("\n\n\n", "\n\n")
@@ -82,5 +85,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "settlement-effects": partial(literal, "`effect`", obligations, "Effect"),
     "extension-kinds": partial(literal, "`kind`", extension, "Kind"),
     "cause-kinds": partial(literal, "`kind`", changes, "Kind"),
+    "database-tables": database_tables,
     "table-columns": columns,
 }

@@ -6,10 +6,16 @@ import json
 
 import msgspec
 
-from chainsim.chain.browse.programme import Token
-from chainsim.chain.browse.statement_values import DealLine
+from chainsim.chain.browse.programme import Programme, Token
+from chainsim.chain.browse.statement_values import DealLine, Statement
+from chainsim.chain.browse.values import Account, ShownEntry
 from chainsim.chain.export import goaml_settings
+from chainsim.chain.proofs.checking import SignedFact
+from chainsim.chain.proofs.facts import Fact
+from chainsim.chain.verdict import Verification
 from chainsim.checks.base import Stall
+from chainsim.report.comparison.compared_money import Effect
+from chainsim.results.history.evidence import EvidenceFile
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.values import checks, fork, nodes, work
 from chainsim.results.values.changes import Cause, Changes
@@ -54,7 +60,17 @@ SUMMARY = {
     "fork.differences": fork.Differences,
 }
 """The structs in ``summary.json``, by their path."""
-SHOW = {"tokens": Token, "limits": HolderLimit, "custody": Custody, "deals": DealLine}
+SHOW = {
+    "A transaction in a list": ShownEntry,
+    "An account": Account,
+    "statements": Statement,
+    "deals": DealLine,
+    "The programme": Programme,
+    "tokens": Token,
+    "limits": HolderLimit,
+    "custody": Custody,
+}
+VERIFY = {"A proof": SignedFact, "fact": Fact, "An evidence file": EvidenceFile}
 
 
 def trace_records() -> str:
@@ -69,6 +85,22 @@ def trace_records() -> str:
         fields = ", ".join(f"`{name}`" for name in own)
         rows.append((f"`{kind.__struct_config__.tag}`", fields, is_hashed, text))
     return table(("record", "own fields", "in the digest", "meaning"), rows)
+
+
+def verify() -> str:
+    """The verdict on a chain, whose JSON also has some of its properties, then the other files."""
+    rows = []
+    for name in Verification().as_json():
+        member = getattr(Verification, name)
+        text = member.__doc__ if isinstance(member, property) else meaning(Verification, name)
+        assert text, f"Verification.{name} needs a docstring"
+        rows.append((f"`{name}`", as_text(text)))
+    others = "".join(output_section(f"### {path}", cls) for path, cls in VERIFY.items())
+    return f"\n### A chain\n\n{table(('field', 'meaning'), rows)}{others}"
+
+
+def compare() -> str:
+    return output_section("### effect", Effect)
 
 
 def log() -> str:

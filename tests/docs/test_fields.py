@@ -48,7 +48,7 @@ def test_a_member_of_an_enum_without_a_description_cannot_be_listed() -> None:
 
 @pytest.mark.parametrize("declared", [("open",), ("open", "closed", "allotted")])
 def test_a_list_that_differs_from_the_declared_values_is_refused(declared: tuple[str, ...]) -> None:
-    docstring = "The phase.\n\n- open: Bids are\n  accepted.\n- closed: It is over.\n"
+    docstring = "The phase.\n\n- ``open``: Bids are\n  accepted.\n- ``closed``: It is over.\n"
     assert "| `open` | Bids are accepted. |" in listing("phase", docstring, ("closed", "open"))
     with pytest.raises(AssertionError, match="must describe"):
         listing("phase", docstring, declared)

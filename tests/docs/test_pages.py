@@ -204,9 +204,9 @@ def test_the_assertions_of_the_example_of_browsing_hold() -> None:
         exec(example.replace("bank-b#2", "bank-b#1"), {})
 
 
-def test_outputs_page_lists_every_table_of_the_database() -> None:
+def test_the_list_of_fields_has_every_table_of_the_database() -> None:
     names = (*re.findall(r"CREATE TABLE (\w+)", SCHEMA + SIGNED_SCHEMA), *RUN_TABLES)
-    assert sorted(rows("docs/reference/outputs.md", "## Tables of chain.sqlite")) == sorted(names)
+    assert sorted(rows("docs/fields/run-folder.md", "## Tables of chain.sqlite")) == sorted(names)
 
 
 @pytest.mark.slow

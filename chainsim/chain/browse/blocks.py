@@ -1,4 +1,8 @@
-"""Reads a block, or a list of blocks with the changes of leader between them."""
+"""Reads a block, or a list of blocks with the changes of leader between them.
+
+Changes of leader and proposers may be unknown under a user's protocol, and under QBFT up to release
+0.11.0.
+"""
 
 from __future__ import annotations
 

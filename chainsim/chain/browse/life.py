@@ -2,6 +2,8 @@
 
 The trace doesn't say which requests a discarded proposal held, so only the proposals of the batch
 that was decided are told.
+
+A validator's folder has no clients' records, so there a life begins with its block.
 """
 
 from __future__ import annotations

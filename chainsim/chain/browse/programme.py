@@ -36,7 +36,8 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     holders: int
     """The number of parties that own any of it, however many accounts they have."""
     abroad: Amount | None
-    """The amount whose owners have another country than the issuer; None if the issuer has none."""
+    """The amount whose owners have another country than the issuer; None if the issuer has none.
+    Built-in markets put parties in ``PK``, unless ``genesis.country`` says otherwise."""
     abroad_percent: Decimal | None
     """``abroad`` as a percentage of ``outstanding``."""
     unknown_country: Amount
@@ -61,12 +62,21 @@ class Programme(Shown, frozen=True, kw_only=True):
     """The cap on issuance, if there is one, and all series and exchanges after block ``height``."""
 
     height: int
+    """The height of the last block."""
     cap: Amount | None
+    """The cap on issuance, in USD."""
     cap_used: Amount | None
+    """The part of the cap that is used."""
     cap_unused: Amount | None
+    """The rest of the cap."""
     tokens: tuple[Token, ...]
+    """Every series."""
     exchanges: tuple[Exchange, ...]
+    """Every exchange, with the state of its ``licence``."""
     custody: tuple[Custody[Amount], ...]
+    """What each exchange keeps for investors, and each bank that keeps anything. A holding counts
+    at its account's custodian, even if its owner has moved on. A firm's own accounts don't
+    count."""
 
     @property
     def limits(self) -> list[HolderLimit[Amount]]:

@@ -74,7 +74,24 @@ class Chain(GivesHints):
             return self._drawn(programme_of(source.state, source.notes, history))
 
     def find(self, name: int | str = "") -> values.Shown:
-        """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""
+        """Whatever ``chainsim show FOLDER NAME`` shows for a name.
+
+        - ``3``, ``last``, or the first four or more digits of a hash: a block. ``0`` has the
+          opening balances, ``10-20`` is a range, and an empty name lists all blocks.
+        - ``bank-a#3``, ``bank-a:3``, or the start of a hash: a transaction, by its sender's request
+          number or its hash.
+        - ``9.1``: the receipt at position 1 of block 9, such as an action of the ledger itself.
+        - A reference, or the id of a payment, trade, auction or offer: its transactions.
+        - An account, or a party's id or full name: its statements, and a firm's custody.
+        - An asset's id, name or ISIN: its terms in force, its rules and limits for holders, its
+          supply and its holders.
+        - ``programme``: the cap, all tokens, the licences and custody.
+        - ``transactions``, ``payments``, ``trades``, ``bids``, a type, an outcome or an error code:
+          these transactions. ``unsettled`` has those that are not settled, accepted or repeated.
+        - ``slowest`` or ``delayed``: up to 1,000 transactions, by their wait for a result plus
+          their time in the ledger's queue. Unlike finality, this includes clients' downtime.
+        - ``accounts``, ``parties`` or ``assets``: all of them.
+        """
         with self._source.reading():
             found, others = self._search.find(str(name))
         if isinstance(found, values.ShownEntry):

@@ -2,6 +2,10 @@
 
 Case doesn't matter. A first or last word such as ``block`` restricts the kind. Without one, a name
 may have several meanings: the first is opened, and the caller is told the others.
+
+The words ``block``, ``tx``, ``reference``, ``hash``, ``account``, ``party``, ``asset`` and ``list``
+choose a meaning. A reference, or a name that the genesis lacks, never hides a block, a list or a
+name of the genesis.
 """
 
 from __future__ import annotations

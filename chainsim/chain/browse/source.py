@@ -1,4 +1,8 @@
-"""A stored chain with what is needed to read it: its genesis, names, units and calendar."""
+"""A stored chain with what is needed to read it: its genesis, names, units and calendar.
+
+Terms, licences, names and business days come from the ledger; runs of releases before 0.12.0 lack
+some of them. In a collected run, block times are seconds since the deployment.
+"""
 
 from __future__ import annotations
 

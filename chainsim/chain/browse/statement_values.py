@@ -90,13 +90,20 @@ class Statement(msgspec.Struct, frozen=True):
     """The history of one asset in one account."""
 
     account: str
+    """The account's id."""
     asset: str
+    """The asset's id."""
     opening: Amount
+    """The balance in the genesis."""
     lines: tuple[StatementLine, ...]
+    """A line for each receipt, even if it only reserves or freezes."""
     closing: Amount
+    """The balance after the last block."""
     partitions: dict[str, Amount]
     """The parts of the closing balance."""
     deals: tuple[DealLine, ...] = ()
+    """A line for each deal that changed the balance."""
     reservations: tuple[Reservation, ...] | None = None
+    """The amounts that unsettled trades and orders have reserved."""
     custodian: str | None = None
     """The firm that keeps the account. It and ``reservations`` need the ledger's state."""

@@ -36,7 +36,20 @@ Outcome = Literal[
     "unordered",
     "unknown",
 ]
-"""The state of a transaction after the last block; docs/reference/outputs.md defines each."""
+"""The state of a transaction after the last block.
+
+- ``settled``: The payment, trade, bid or order has moved value. A bid or an order may be filled
+  only in part; ``reason`` says what it got.
+- ``accepted``: Any other transaction has the code ``OK``.
+- ``waiting``: It was accepted, and has not settled yet.
+- ``refused``, ``repeated``: The ledger refused it, or had already executed its reference.
+- ``expired``, ``cancelled``: It ended without settling.
+- ``unfilled``, ``lapsed``: A bid or an order was allotted nothing, or its allotment could not
+  settle.
+- ``unordered``: The request is in no stored block. One that was never sent is called
+  ``bank-a#unsent-1``.
+- ``unknown``: It may have ended in a block that the folder lacks.
+"""
 
 
 class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lower):
@@ -69,17 +82,24 @@ class ShownEntry(msgspec.Struct, frozen=True, kw_only=True):
     id: str
     """The name that opens it: ``SENDER#NUMBER``, or else ``HEIGHT.POSITION``."""
     sender: str
+    """The party that sent it."""
     type: str
+    """The transaction type."""
     line: str
     """The request in business terms."""
     outcome: Outcome
+    """Its state after the last block."""
     code: str = ""
     """The receipt's code. OK means that the ledger accepted it, and not that it was paid."""
     reason: str = ""
-    """Why it has this outcome, in words."""
+    """Why it has this outcome, in words. At a limit on holders, it gives the limit and the amount
+    that would have fitted."""
     hash: str | None = None
+    """The request's hash; an action of the ledger has none."""
     height: int | None = None
+    """The height of its block."""
     position: int | None = None
+    """Its position in that block."""
     time_us: int | None = None
     """The time of its block."""
     wait_us: int | None = None
@@ -230,10 +250,13 @@ class Account(Shown, frozen=True, kw_only=True):
     """The statements of an account, or of all accounts of a party."""
 
     id: str
+    """The id of the account or party."""
     owner: str | None
+    """The party that owns the account."""
     name: str
     """The owner's full name, if it has one."""
     statements: tuple[Statement, ...]
+    """A statement for each asset in each account."""
     transactions: tuple[ShownEntry, ...]
     """For a party, everything that it sent."""
     licence: str | None = None
@@ -241,9 +264,11 @@ class Account(Shown, frozen=True, kw_only=True):
     custody: Custody[Amount] | None = None
     """For an exchange, or a bank that keeps anything for investors: the totals."""
     customer_holdings: tuple[CustomerHolding, ...] = ()
-    """The holdings that ``custody`` adds up."""
+    """The holdings that ``custody`` adds up. In each, ``is_frozen`` marks a freeze of the whole
+    account or party."""
     sellable: tuple[Sellable, ...] = ()
-    """For an investor: the holdings of all its accounts in series with a holding period."""
+    """For an investor: the holdings of all its accounts in series with a holding period. Each
+    ``amount`` has the ``first_day`` on which it may be sold; None means now."""
     country: str | None = None
     """The owner's country, if it is known."""
 

@@ -28,13 +28,19 @@ class SignedFact(msgspec.Struct, frozen=True, kw_only=True):
     """A proven fact, the block as of which it holds, and who signed that block's results."""
 
     chain: str
+    """The hash of the genesis."""
     height: int
+    """The height of the block."""
     hash: str
+    """The hash of the block."""
     signers: tuple[str, ...]
+    """The validators that signed its results."""
     validators: tuple[str, ...]
+    """The validator set at that height."""
     epoch: int
     """The number of changes of the validator set since the genesis."""
     fact: Fact
+    """What is proven."""
 
 
 def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:

@@ -97,9 +97,15 @@ class Fact(msgspec.Struct, frozen=True):
     """A proven transaction or proven holdings, as of a checkpoint."""
 
     transaction: ProvenTransaction | None
+    """The proven transaction, if any. Its fields ``id``, ``asset``, ``line``, ``reason``,
+    ``reference`` and ``free_text`` may contain a sender's own words; ``proven_line`` (which may be
+    None) and ``proven_reason`` never do."""
     holdings: tuple[Amount, ...]
+    """The proven balances, in minor units."""
     business_day: datetime.date | None
+    """The ledger's business day at the checkpoint."""
     units: Units
+    """The units with which the amounts are formatted."""
     supply: int | None
     """The supply of the holdings' asset, which they add up to; None if they may be incomplete."""
     owners: dict[str, str | None]

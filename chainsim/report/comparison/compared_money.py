@@ -32,9 +32,14 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of new settings. Each pair has the run before it, and the run after it."""
 
     judgement: Judgement
+    """The ``verdict``, with the figures that ``improved`` and ``worsened``."""
     harm: tuple[Harm, Harm]
+    """Each run's total harm, in minor units. It includes the harm that also occurs without
+    faults."""
     without_faults: tuple[Harm, Harm]
+    """The same for the runs without faults."""
     halts: tuple[Halt, ...]
+    """The outages of the network whose length changed."""
 
 
 def effect_of(before: RunSummary, after: RunSummary) -> Effect:

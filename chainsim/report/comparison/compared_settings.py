@@ -2,6 +2,8 @@
 
 Removing a fault shifts the later ones, so positions don't identify faults. Two faults are the same
 if they have the same kind and targets; workloads and validators go by their kind and id.
+
+Faults keep their numbers from the first run.
 """
 
 from __future__ import annotations

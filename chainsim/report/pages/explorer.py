@@ -4,6 +4,9 @@ The page's script only lays out and searches these screens, and words only the s
 Each kind of screen is added in the order of its interest, until its share of the size is used.
 
 The explorer adds at most 1 MB to the report, and is not printed.
+
+It verifies nothing, and says how much of a large run it includes. Its search takes a height, a hash
+prefix, ``bank-a#3``, a reference, a name, or words such as ``pays bank-b``.
 """
 
 from __future__ import annotations

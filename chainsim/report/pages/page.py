@@ -2,6 +2,9 @@
 
 The page makes no network requests: BokehJS is inlined, and a content security policy forbids the
 rest.
+
+The sections under "For engineers" are folded away on screen, but appear in a printout. Colour is
+never the only cue, and text and tables outside the explorer work without JavaScript.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Fits the short summary of a run on one screen."""
+"""Fits the short summary of a run on one screen.
+
+``run``, ``replay`` and ``collect`` print it on a terminal. Each table shows its worst rows, and
+counts the rest. What the faults cost comes before what also happens without them. Violations, forks
+and defaults keep their full text, and may scroll. A fork's branches are drawn last, beside the
+verdict.
+"""
 
 from __future__ import annotations
 

@@ -66,22 +66,29 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """The JSON content of a file in ``evidence/``; bytes are base64."""
 
     format: Literal[1] = 1
+    """The version of the file's format."""
     culprit: str
+    """The validator that misbehaved."""
     kind: str
+    """The kind of proof."""
     proven: str
     """Explanation of how the messages prove the misbehaviour."""
     who_can_check: str
+    """A sentence on whom the signatures can convince."""
     signatures: Literal["ed25519", "fast"]
+    """The signature scheme."""
     chain: bytes
     """The chain id: hash of the genesis."""
     epoch: int
+    """The number of changes of the validator set before the misbehaviour."""
     committee: tuple[Member, ...]
     """The validators of ``epoch`` in proposer order, with their public keys."""
     committee_before: tuple[Member, ...] = ()
     """Previous epoch's validators, whose CHECKPOINTs a VIEW-CHANGE may cite; empty in epoch 0."""
     window: int
-    """The scenario's log window (L in the PBFT paper)."""
+    """The scenario's ``consensus.window`` (L in the PBFT paper)."""
     misbehaviour: Misbehaviour[M_co]
+    """The signed messages."""
     protocol: str | msgspec.UnsetType = msgspec.UNSET
     """The protocol's name; unset for PBFT."""
     quorum: Quorum | msgspec.UnsetType = msgspec.UNSET

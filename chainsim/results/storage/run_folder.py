@@ -20,17 +20,29 @@ RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
 
 SCENARIO: Final = "scenario.toml"
+"""The runnable scenario, with defaults, ``--set`` and ``--seed`` applied."""
 SUMMARY: Final = "summary.json"
+"""The output of ``--json``."""
 TRACE: Final = "trace.jsonl.gz"
+"""One record per line, in order; absent with ``--trace off``."""
 TIMELINE: Final = "timeline.json.gz"
+"""Only for a failing run of an external protocol: its input and output, for ``replay --timeline``.
+Its ``format`` is 2; a file without that field has format 1, and is converted when read."""
 CHAIN: Final = "chain.sqlite"
+"""The chain and the run's tables, as an SQLite database."""
 GENESIS: Final = "genesis.json"
-"""The genesis file's name. Only a deployed network, whose keys have no seed, writes it."""
+"""The genesis; only for a deployed network, whose keys don't derive from the seed."""
 FORENSICS: Final = "forensics.json"
+"""After a fork under PBFT or QBFT: the forks, their proofs and the validators' public keys, so that
+later releases name the same culprits. Its ``format`` is 1."""
 EVIDENCE: Final = "evidence"
+"""A folder with one proof of misbehaviour for each culprit and kind."""
 INPUTS: Final = "inputs"
+"""A folder with copies of imported files; their values are also in ``scenario.toml``."""
 REPORT: Final = "report.html"
+"""Written by ``chainsim report``."""
 PERFETTO: Final = "perfetto.json"
+"""Written by ``chainsim report --format perfetto``; its times are virtual microseconds."""
 
 LAST: Final = "@last"
 DIGEST_DIGITS: Final = 8
@@ -106,7 +118,8 @@ def _version(folder: Path, field: str) -> int | None:
 
 
 def _refuse_newer(folder: Path) -> None:
-    """Rejects a newer folder format; ignores a missing or damaged summary."""
+    """Rejects a newer folder format, which gives exit code 2; ignores a missing or damaged
+    summary."""
     found = _version(folder, "format")
     if found is not None and found > FORMAT:
         raise RunNotFound(

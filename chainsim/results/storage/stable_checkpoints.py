@@ -1,4 +1,8 @@
-"""Collects the signed checkpoints of a run, which are stored with its chain."""
+"""Collects the signed checkpoints of a run, which are stored with its chain.
+
+Only checkpoints sign results. PBFT and QBFT make one every ``consensus.checkpoint_interval``
+blocks, which could leave a run's last blocks without proofs; ``add_final_votes`` closes that gap.
+"""
 
 from __future__ import annotations
 

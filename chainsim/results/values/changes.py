@@ -26,27 +26,27 @@ Kind = Literal[
 ]
 """The reason for a difference.
 
-- absent: A party was absent or censored. The other parties went on without its transaction, or
+- ``absent``: A party was absent or censored. The other parties went on without its transaction, or
   waited for that transaction or for the money that it would have paid them. The cause names the
   party and its step.
-- clock: A leader's wrong clock made a trade or queued payment expire too early or too late. The
+- ``clock``: A leader's wrong clock made a trade or queued payment expire too early or too late. The
   cause names that validator.
-- deadline: A step came after its deadline, or a trade or queued payment expired. The cause names
-  that step.
-- race: Two related steps, such as two payments from one balance, swapped their order although
+- ``deadline``: A step came after its deadline, or a trade or queued payment expired. The cause
+  names that step.
+- ``race``: Two related steps, such as two payments from one balance, swapped their order although
   neither sender was absent. The cause names the step whose result changed first.
-- reordered: A leader with the behaviour ``reorder-transactions`` or ``spend-twice`` swapped two
+- ``reordered``: A leader with the behaviour ``reorder-transactions`` or ``spend-twice`` swapped two
   related steps in its block. The cause names that validator.
-- move: A step used an account after a ``move`` had left it. It lacked what the move took, or
+- ``move``: A step used an account after a ``move`` had left it. It lacked what the move took, or
   delivered to the old account. The cause names that step.
-- unfinished: A step, trade or payment was still open at the end. The cause names that step.
-- outage: An outage delayed a step or the cash that it needed, and no deadline passed. The cause
+- ``unfinished``: A step, trade or payment was still open at the end. The cause names that step.
+- ``outage``: An outage delayed a step or the cash that it needed, and no deadline passed. The cause
   names a step only if that lacked the cash.
-- fault: A fault sent transactions, as ``revoke-licence`` and the attacks of clients do. This
+- ``fault``: A fault sent transactions, as ``revoke-licence`` and the attacks of clients do. This
   includes later refusals for lack of that licence. The cause names the fault's transaction.
-- slow: There was no outage, but a request took longer than normal, as with lossy links or overload.
-  The cause names no step.
-- unknown: None of these explains the difference. The cause names the step.
+- ``slow``: There was no outage, but a request took longer than normal, as with lossy links or
+  overload. The cause names no step.
+- ``unknown``: None of these explains the difference. The cause names the step.
 """
 MAX_CAUSES: Final = 4
 MAX_ROWS: Final = 200

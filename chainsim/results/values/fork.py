@@ -18,11 +18,13 @@ class Branch(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     """A letter. Branch A has the block that was executed first at the split."""
     validators: tuple[str, ...]
-    """The honest validators, and any full observers, whose last block is on this branch alone."""
+    """The honest validators, and any full observers, whose last block is on this branch alone, even
+    while they are down."""
     height: int
     """The height of the branch's last block."""
     abandoned_by: tuple[str, ...]
-    """Those that were on this branch, and have since lost or replaced its blocks."""
+    """Those that were on this branch, and have since lost or replaced its blocks, for example with
+    a snapshot of another branch."""
     behind: tuple[str, ...] = ()
     """Those of the ``validators`` that have not reached ``height``."""
 

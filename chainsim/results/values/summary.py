@@ -164,7 +164,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     first_violation: FirstViolation | None = None
     """The earliest violation; None if all holds."""
     finality_stages_us: dict[str, int] = {}
-    """The median of each component of finality, in their order."""
+    """The median of each component of finality, in their order; the full summary's *median steps*.
+    Their sum can differ from the median finality."""
     watchers: tuple[WatcherLine, ...] = ()
     """What each light observer verified."""
     beside: Baseline | None = None

@@ -72,9 +72,12 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a user's attack may have stopped the service while no request waited."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
-    """Whether every outage ended within two hours, to the nearest minute; None if unknown."""
+    """Whether every outage ended within two hours, to the nearest minute. None if that is unknown:
+    the run ends less than two hours into an outage, or traces are missing."""
     completed: bool | None = None
-    """Whether the outages let all that was due on their days settle on time; None if unknown."""
+    """Whether the outages let all that was due on their days settle on time. None if that is
+    unknown: settlements are still open, nothing was due, or the run was interrupted or is a
+    deployment."""
     has_other_breaches: bool = False
     """Whether ``completed`` leaves out settlements that failed or were late for other reasons."""
     omits_blocked: bool = False

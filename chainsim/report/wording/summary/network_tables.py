@@ -39,6 +39,8 @@ def node_table(summary: RunSummary, group: Literal["nodes", "observers"]) -> Tab
 
 
 def _state(summary: RunSummary, node: NodeLine) -> Cell:
+    """A node's state in words. One that is "changing view" still follows the chain while it waits
+    for a new primary."""
     state, waits = _main_state(summary, node), summary.waits()
     text = state.text
     if summary.is_muted(node):

@@ -1,4 +1,33 @@
-"""The rows of the short summary: unexpected steps and missed limits, and the figures."""
+"""The rows of the short summary: unexpected steps and missed limits, and the figures.
+
+This module and ``validator_rows`` make rows with these labels:
+
+- ``load``: The rate served, the latency and any limit of the first steady load, and of any other
+  that falls behind.
+- ``blocks``: How many blocks, user transactions and view changes there were. Probes are not
+  counted.
+- ``finality``: The times to finality.
+- ``settled``, ``delayed``, ``late``, ``failed``, ``open``: The value of the settlements with each
+  outcome.
+- ``cause``: Why settlements failed or were late.
+- ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
+- ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
+- ``limit``: Which limits on holders are exceeded at the end, and the first refusal at each.
+- ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
+- ``auction``: How many of an auction's figures equal the published ones.
+- ``refused``: How many steps or transactions the ledger refused.
+- ``no quorum``, ``stalled``: Why the longest outage began.
+- ``time-out``: By how much a doubled time-out prolonged an outage.
+- ``no service``, ``waited``: Which parties lost time while the network served others.
+- ``validators``, ``observers``: Which nodes did not end in good order.
+- ``faulty``: How many validators cheated or lost their votes, and how many are tolerated.
+- ``evidence``: Against whom there is signed proof.
+- ``censored``: Whether the ledger accepted the censored requests in the end.
+- ``diverged``: Which validator miscalculated, and whether it noticed.
+- ``untested``: Which faults had no effect, or met no request.
+- ``set aside``: Which missed expectations don't count after a change such as ``--fault``.
+- ``warning``, ``note``: Any other concern or remark.
+"""
 
 from __future__ import annotations
 

@@ -332,7 +332,10 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
 
 def _absences_of_opener(requests: Requests, stopped: Spans) -> Iterator[tuple[int, int]]:
     """Yield the absences of the party that opens the days, if service stopped in them. Service
-    stops only at the next opening, but that party's other work is missing from the start."""
+    stops only at the next opening, but that party's other work is missing from the start.
+
+    So every day of such an absence counts as a day of the outage.
+    """
     for client in {step.client for step in requests.planned if step.type == "DAY_OPEN"}:
         for absence in requests.away.get(client, ()):
             if stopped.within(*absence):
@@ -353,7 +356,12 @@ def _decided_us(row: Movement) -> int:
 
 
 def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
-    """The verdict on the day's settlement that follows from a failed or late row."""
+    """The verdict on the day's settlement that follows from a failed or late row.
+
+    Without ``expect.beside``, it is unknown whether the faults caused that. The objective is missed
+    all the same if the row was due during the outage, and its transaction reached the ledger too
+    late or never.
+    """
     if part.origin != "unknown":
         return "apart" if part.origin == "anyway" else "missed"
     ground, code = ground_of(part.row, table)

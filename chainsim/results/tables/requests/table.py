@@ -37,13 +37,13 @@ from scenarios.workload import Submission
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
 """What has become of a request.
 
-- final: Its client has the result.
-- open: It still waits for a result.
-- never-sent: It became due while the network served, and its client has been down since.
-- executed: It is in a block, but its client never recorded a result.
-- no-result: The client dropped or forgot it, and it is in no block.
-- held: Its planned time has passed, but it still waits for the result of an earlier step.
-- not-due: The run ended before its planned time.
+- ``final``: Its client has the result.
+- ``open``: It still waits for a result.
+- ``never-sent``: It became due while the network served, and its client has been down since.
+- ``executed``: It is in a block, but its client never recorded a result.
+- ``no-result``: The client dropped or forgot it, and it is in no block.
+- ``held``: Its planned time has passed, but it still waits for the result of an earlier step.
+- ``not-due``: The run ended before its planned time.
 """
 
 

@@ -14,12 +14,13 @@ import msgspec
 Kind = Literal["used", "needed", "impossible", "unknown"]
 """Whether an extension lets all outstanding rows keep their value date.
 
-- used: Everything outstanding at the close settled within the scenario's extension.
-- needed: A longer extension would have been enough. With ``expect.beside``, it ignores settlements
-  that also fail, or are just as late, without the faults.
-- impossible: An outstanding settlement failed, or was unsettled at its own deadline or at midnight.
-- unknown: The run ended while a settlement could still complete that day. Let ``duration`` reach
+- ``used``: Everything outstanding at the close settled within the scenario's extension.
+- ``needed``: A longer extension would have been enough. With ``expect.beside``, it ignores
+  settlements that also fail, or are just as late, without the faults.
+- ``impossible``: An outstanding settlement failed, or was unsettled at its own deadline or at
   midnight.
+- ``unknown``: The run ended while a settlement could still complete that day. Let ``duration``
+  reach midnight.
 """
 
 

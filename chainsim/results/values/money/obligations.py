@@ -28,25 +28,26 @@ Kind: TypeAlias = Literal[
 ]
 """The kind of a row of the table of settlements, and when the row is due.
 
-- transfer, mint, burn, seizure: Cash, securities or metal that one transaction moves. It is due at
-  the end of the day for which it is planned.
-- payment: A queued payment. It is due at the end of its planned day, or at its own deadline if that
-  is earlier.
-- trade: Cash against securities, metal or a second currency. It is due at the end of its settlement
-  date (by default, the day planned for agreeing the trade), or at its own deadline if that is
-  earlier. Its value is its cash; an exchange of two currencies counts in the totals of both.
-- allotment, buy-back: A bid in an auction, or an order in a fixed-price offer. It is due at the end
-  of the sale's settlement date. The value of an order that missed an offer is the cash for its
-  pro-rata share of what the offer left unsold.
-- auction: The unsold face value of an auction: that planned for sale (by default, the auction's
+- ``transfer``, ``mint``, ``burn``, ``seizure``: Cash, securities or metal that one transaction
+  moves. It is due at the end of the day for which it is planned.
+- ``payment``: A queued payment. It is due at the end of its planned day, or at its own deadline if
+  that is earlier.
+- ``trade``: Cash against securities, metal or a second currency. It is due at the end of its
+  settlement date (by default, the day planned for agreeing the trade), or at its own deadline if
+  that is earlier. Its value is its cash; an exchange of two currencies counts in the totals of
+  both.
+- ``allotment``, ``buy-back``: A bid in an auction, or an order in a fixed-price offer. It is due at
+  the end of the sale's settlement date. The value of an order that missed an offer is the cash for
+  its pro-rata share of what the offer left unsold.
+- ``auction``: The unsold face value of an auction: that planned for sale (by default, the auction's
   target), less what was sold. It is due at the end of the settlement date.
-- coupon, redemption: The issuer's payment to one holder, valued before tax. It is due at the end of
-  the payment day.
-- refund: Reserved cash that an order didn't need. It is due at the end of the offer's settlement
-  date. It only frees the buyer's own cash, so it is never settled value, and counts as due or held
-  up only if it is late or fails. ``mean_delay``, ``final by value date`` and the obligations count
-  every refund.
-- claim: A coupon that a seller passes on in cash. It is due when the trade settles.
+- ``coupon``, ``redemption``: The issuer's payment to one holder, valued before tax. It is due at
+  the end of the payment day.
+- ``refund``: Reserved cash that an order didn't need. It is due at the end of the offer's
+  settlement date. It only frees the buyer's own cash, so it is never settled value, and counts as
+  due or held up only if it is late or fails. ``mean_delay``, ``final by value date`` and the
+  obligations count every refund.
+- ``claim``: A coupon that a seller passes on in cash. It is due when the trade settles.
 """
 
 Outcome: TypeAlias = Literal[
@@ -54,22 +55,22 @@ Outcome: TypeAlias = Literal[
 ]
 """The outcome of a row of the table of settlements.
 
-- on-time: The first honest validator executed it by its due time. It is also *delayed* if it
+- ``on-time``: The first honest validator executed it by its due time. It is also *delayed* if it
   settled more than ``block_interval`` plus ``request_timeout`` after the start of its wait.
-- late: It settled after its due time.
-- failed: It was refused, never sent, expired, lapsed, missed its offer, or was cancelled by a third
-  party. ``reason`` says which.
-- unpaid: It is unsettled and overdue when the run ends, or it is a coupon or redemption whose
+- ``late``: It settled after its due time.
+- ``failed``: It was refused, never sent, expired, lapsed, missed its offer, or was cancelled by a
+  third party. ``reason`` says which.
+- ``unpaid``: It is unsettled and overdue when the run ends, or it is a coupon or redemption whose
   payment was refused.
-- unsold: The auction accepted no bid, was not allotted by its settlement date, or sold less than
-  planned because bids that would have won did not reach the ledger in time (they *missed* the
+- ``unsold``: The auction accepted no bid, was not allotted by its settlement date, or sold less
+  than planned because bids that would have won did not reach the ledger in time (they *missed* the
   auction).
-- open: It is neither settled nor past due when the run ends.
-- void: It was not meant to settle: a losing bid, a trade that its own parties cancel, or a step
+- ``open``: It is neither settled nor past due when the run ends.
+- ``void``: It was not meant to settle: a losing bid, a trade that its own parties cancel, or a step
   with the ``expect_code`` of a refusal. A bid that missed its auction is void too, because the
   unsold bonds count instead. So is a draw of ``trades`` that a limit on holders refuses, or that
   then lacks its proceeds.
-- unplanned: An attacking client made this payment, so it moved money without being due.
+- ``unplanned``: An attacking client made this payment, so it moved money without being due.
 """
 
 OUTCOMES: Final[tuple[Outcome, ...]] = get_args(Outcome)
@@ -81,12 +82,12 @@ BREACHES: Final[tuple[Outcome, ...]] = (*FAILURES, "late")
 Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
 """The difference between a row and the same row in the run without faults.
 
-- lost: The settlement happens only without the faults. If the faults leave a bond unsold, its
+- ``lost``: The settlement happens only without the faults. If the faults leave a bond unsold, its
   coupons are never owed; such payments get a row with this effect and the outcome ``void``.
-- extra: It happens only with the faults.
-- changed: Its amounts differ between the runs.
-- late: It is late only with the faults.
-- delayed: It has the same outcome, but settles more than ``block_interval`` plus
+- ``extra``: It happens only with the faults.
+- ``changed``: Its amounts differ between the runs.
+- ``late``: It is late only with the faults.
+- ``delayed``: It has the same outcome, but settles more than ``block_interval`` plus
   ``request_timeout`` later than without the faults.
 """
 

@@ -24,16 +24,17 @@ from scenarios.support.rng import PPM
 State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
 """The state of the service in a period.
 
-- no-quorum: Down. Too few validators can exchange votes, whether or not any client is sending.
-- changing-leader: Down. Requests wait because the leader has failed or is being replaced. Raft's
-  first election counts only if it takes 10 s, or if an attempt fails after a fault has begun.
-- stalled: Down. A quorum exists but serves no one, for example because all parties are cut off or
-  the business day is not opened.
-- saturated: Slow. Results arrive, but requests keep waiting for at least a block interval plus a
-  time-out. The cause names the bottleneck.
-- serving: Up. The network works normally.
-- unknown: The traces of a deployment are missing, so all figures that follow from the periods are
-  unknown.
+- ``no-quorum``: Down. Too few validators can exchange votes, whether or not any client is sending.
+- ``changing-leader``: Down. Requests wait because the leader has failed or is being replaced.
+  Raft's first election counts only if it takes 10 s, or if an attempt fails after a fault has
+  begun.
+- ``stalled``: Down. A quorum exists but serves no one, for example because all parties are cut off
+  or the business day is not opened.
+- ``saturated``: Slow. Results arrive, but requests keep waiting for at least a block interval plus
+  a time-out. The cause names the bottleneck.
+- ``serving``: Up. The network works normally.
+- ``unknown``: The traces of a deployment are missing, so all figures that follow from the periods
+  are unknown.
 """
 LABELS: Final[dict[State, str]] = {
     "serving": "serving",
