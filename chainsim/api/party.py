@@ -115,14 +115,18 @@ class Party(_DeployedParty):
     """The party that owns a deployment folder. Each call connects, and blocks until it is done.
 
     Wrong input raises ``Refused`` before anything is sent. ``timeout`` limits the wait for an
-    answer or for the next result. Threads may share a party; their calls take turns.
+    answer or for the next result. Threads may share a party; their calls take turns, and other
+    processes are refused meanwhile.
+
+    Under asyncio, write ``await asyncio.to_thread(party.pay, ...)``.
     """
 
     def pay(
         self, amount: str, *, to: str, reference: str | None = None, travel_data: str | None = None
     ) -> Result:
         """Transfers any asset to a party or an account, at most once for each ``reference``.
-        The hash of ``travel_data``, the payer's and payee's details, meets the travel rule."""
+        The hash of ``travel_data``, the payer's and payee's details, meets the travel rule.
+        It knows the parties, accounts and assets of the genesis."""
         return self.submit("TRANSFER", self._payment(amount, to, travel_data), reference=reference)
 
     def submit(
@@ -158,7 +162,8 @@ class Party(_DeployedParty):
 
     def receipt(self, key: str | int) -> reading.Lookup:
         """The party's own receipt, by reference (a string) or request number (an integer).
-        Raises ``TimeoutError``."""
+        For a queued payment, the answer has ``payment.id`` and ``payment.status``, which a
+        ``Result`` lacks. Raises ``TimeoutError``."""
         read = partial(reading.receipt, key=key, timeout_us=self._timeout_us)
         return self._read(read)
 
@@ -200,8 +205,8 @@ class Party(_DeployedParty):
 class AsyncParty(_DeployedParty):
     """``Party`` for trio: ``async with AsyncParty(folder) as party`` stays connected.
 
-    Tasks may call it concurrently. Cancelling a call doesn't recall its transaction; repeat the
-    call with the same reference to get the result.
+    It locks the folder. Tasks may call it concurrently, except with ``KEY_ROTATE``. A call that is
+    cancelled or times out may still pay; repeat it with the same reference to get the result.
     """
 
     _connection: AbstractAsyncContextManager[SharedClient]

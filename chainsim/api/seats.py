@@ -115,6 +115,22 @@ class Seats(GivesHints):
         return self.table._repr_html_()
 
     def _describe(self, name: str) -> dict[str, object]:
+        """One validator set in ``report``.
+
+        - ``validators``: The members of the set.
+        - ``quorum``: The number of votes that decide.
+        - ``fault_model``: The kind of faults that the protocol tolerates.
+        - ``max_faulty``, ``max_byzantine``: The numbers of faulty and of Byzantine validators that
+          the set tolerates.
+        - ``halt``, ``fork``, ``hold_lead``: The coalitions that can halt the network, fork it, or
+          keep requests out for good. In each, ``validators`` is the number that it takes.
+        - ``by_role``, ``by_city``, ``by_owner``: In each of those three, the smallest groups that
+          have so many validators.
+        - ``goals``: The size of the coalition that each goal of an attack needs.
+        - ``cities_needed``: The number of cities over which the validators must spread to survive
+          losing any one city; null if no number is enough.
+        - ``downtime``: The yearly downtime; null without ``[reliability]``.
+        """
         members, bound = self.sets[name], self.fault_bound
         owners = [owner_of(it) for it in members] if named_owners(members) else []
 

@@ -30,6 +30,8 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     """Merge the traces of a deployed network into a run folder, and check them.
 
     FOLDER is a node's folder, or a folder that contains several. Keys and data/ aren't needed.
+    If you collect copies, copy the parties' folders first, so that no party's copy has results
+    newer than the validators' copies. For several machines, set --clock-error.
     """
     from chainsim.processes.deployed.collect import Collection
     from chainsim.runs.recorded import run_recorded

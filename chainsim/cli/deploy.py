@@ -77,6 +77,12 @@ def command(
 
     Uses the scenario's validators, genesis and consensus settings, and ignores its workload,
     faults, latencies and light observers. See docs/guides/real-nodes.md.
+
+    --replace writes into an empty folder. With --hosts HOST:PORT, it changes a validator's address,
+    or gives a party its first validator. To turn on /health in such a folder, set metrics to
+    HOST:PORT in its settings.toml.
+
+    --recover with a simulated run replays it, and builds the new network from the survivors' disks.
     """
     from chainsim.cli import recovery
     from chainsim.processes.deployed.deploy import deploy

@@ -37,7 +37,26 @@ out = options.file("--out", "With --due: write the steps that this party can sen
 def show(
     path: Path, date: datetime.datetime | None, out: Path | None, timeout_us: int, as_json: bool
 ) -> int:
-    """Prints what is due by ``date``, and writes the party's own steps to ``out``."""
+    """Prints what is due by ``date``, and writes the party's own steps to ``out``.
+
+    The text marks each step as ``coming``, ``due`` or ``overdue``, relative to today's date on this
+    machine. The JSON has these fields:
+
+    - ``height``, ``business_day``: The block at which the ledger was read, and its business day.
+    - ``until``: The last date that the list covers.
+    - ``queued``: The number of queued payments and matched trades, which settle by themselves. A
+      party without a validator sees only its own trades and queued payments.
+    - ``exit_code``: It is 0 even if steps are overdue.
+    - ``steps``: The due steps in the order to send them, each with the following fields.
+    - ``due``, ``overdue``: The step's date, and whether that has passed.
+    - ``type``, ``body``: The transaction, with the fields that the ledger determines.
+    - ``senders``: The parties of which one must send it.
+    - ``needs``: A value that a person must supply, or a step that must come first.
+    - ``ready``: Whether ``--out`` writes it.
+    - ``cost``: Null, or the ``account``, ``currency``, ``amount`` and ``shortfall`` of a
+      ``COUPON_PAY`` or ``REDEEM``: in minor units, before tax, and at today's balances and rates.
+      Only the issuer, the central bank and validators see it.
+    """
     from chainsim.processes.deployed import reading, routine
     from chainsim.processes.deployed.folder import Folder
 

@@ -54,6 +54,10 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     RUN is a path, a unique prefix of a name in runs/, @last, or a validator's folder. goaml reports
     are confidential: the files are readable only by their owner and are never written into the run
     folder. A validator's chain is verified first; for a run's chain, use chainsim verify.
+
+    A validator's export needs neither keys nor traces. If a block is wrong, it writes nothing and
+    exits with 1. It also exits with 1 if data/ is damaged or the archive has a gap; with a gap, csv
+    and xlsx still have correct balances.
     """
     from chainsim.chain.source import Damage
 

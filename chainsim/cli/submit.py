@@ -115,6 +115,23 @@ def command(
 
     Exits with 1 if the ledger rejects the transaction, and with 4 on timeout. Without TYPE, shows
     the result of the last call, waiting for it if it is still pending.
+
+    In --body, write:
+
+    \b
+    a time     from now, "+20s", or with its zone, "2026-01-05T14:00:00+05:00"
+               (a bare "20s" means 20 s after the network was deployed)
+    a date     2026-01-05, in JSON as a string
+    a price    price = 95.0711, or price_e4 = 950711 as in exports
+    a rate     like a price
+    an amount  of a series: "100.00 USD BOND", or in minor units, "10000 BOND"
+
+    --receipt also takes the number of a recent request. If validators don't answer, it shows the
+    result that the folder has stored, and says why.
+
+    --due --out writes the steps that need no further input, up to the first DAY_OPEN that the party
+    can't send. To retry a refused step, write a new file: the old one reuses its references, and
+    returns the same refusal.
     """
 
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
@@ -211,7 +228,17 @@ def _warn_of_seat(warning: str) -> None:
 def _report(
     client: OperatorClient, shown: set[int], *, is_list: bool, abandoned: bool, as_json: bool
 ) -> int:
-    """Prints a submission's results, except the tickets in ``shown``; returns the exit code."""
+    """Prints a submission's results, except the tickets in ``shown``; returns the exit code.
+
+    - ``0``: Every transaction is final, with the code ``OK``. A queued payment may still be unpaid.
+    - ``1``: A transaction is final, but the ledger refused it. With ``E_DUP`` (duplicate), an
+      earlier call may have paid.
+    - ``2``: Wrong usage or a full disk; nothing was sent.
+    - ``4``: ``--timeout`` expired, the disk filled up during the call, or ``--receipt`` found
+      nothing. If the request was sent, it may still take effect.
+    - ``70``: The disk failed; the request may take effect.
+    - ``130``: Ctrl-C ended the wait; the request may take effect.
+    """
     sender = client.folder
     results = client.results if is_list else [client.result]
     codes = [result.code for result in results]

@@ -2,6 +2,38 @@
 
 Each kind of warning or error is limited to ten lines in ten seconds, and ``not_logged`` counts the
 rest. Lines are also dropped if standard error is a full pipe.
+
+- ``disk-full``: A write lacks space. The validator is silent until it succeeds.
+- ``misbehaviour``: The validator has proof against another validator.
+- ``halted``: The validator has stopped for good, as when its state differs from a quorum's.
+- ``vote-log-outdated``: A peer has shown a vote that this validator signed but has forgotten.
+- ``rules-unknown``: The next block needs rules that this release doesn't support.
+- ``failed``: An error of the disk or the system has ended the process.
+- ``view-change-started``: The validator has left its view or round.
+- ``connection-refused``: The validator has closed a connection, for the given cause.
+- ``clock-set``: The system clock has jumped.
+- ``clocks-differ``: A peer's clock is further ahead than the protocol allows.
+- ``disk-repaired``: A damaged file was truncated at the start.
+- ``state-piece-refused``: A peer has sent a wrong piece of the state.
+- ``settings-differ``: A setting in ``scenario.toml`` differs from a peer's.
+- ``peers-unreadable``: ``peers.toml`` is invalid, so the previous observers stay.
+- ``members-not-saved``: ``members.toml`` could not be updated.
+- ``archive-gap``: The archive lacks blocks, which the validator fetches from its peers.
+- ``blocks-repaired``: Blocks that an earlier release executed under old rules were corrected.
+- ``result-corrected``: That repair has changed the result of a request.
+- ``voting-resumed``: The validator votes again after that repair.
+- ``started``: The validator listens on its addresses.
+- ``stopped``: The validator has shut down cleanly.
+- ``block``: A block was executed.
+- ``state-fetched``: The ledger's state was fetched from peers.
+- ``new-view-entered``: The validator takes part in a new view.
+- ``epoch-entered``: A new validator set is in force.
+- ``peer-connected``: A peer was admitted.
+- ``peer-disconnected``: A peer's connection has ended.
+- ``peer-unreachable``: A peer can't be reached.
+- ``observers-changed``: An edit of the observers in ``peers.toml`` was applied.
+- ``disk-writable``: The disk has space again.
+- ``archive-complete``: The archive has no gap any more.
 """
 
 from __future__ import annotations

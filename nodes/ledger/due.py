@@ -3,6 +3,24 @@
 ``steps_due`` reads a state and changes nothing. The simulated central bank plans before a run has a
 state, so it takes the same steps and dates straight from ``servicing``. Queued payments and matched
 trades need no step, because the ledger settles them by itself.
+
+- ``DAY_OPEN``: On each business day. It needs that year's holidays, and a ``RATE_FIX`` for each
+  floating coupon with an earlier record date.
+- ``HOLIDAYS_ADD``: From the first business day of December, if the calendar lacks the next year. It
+  needs the holidays.
+- ``FX_FIX``, ``PRICE_FIX``: On each business day, for the currencies and metals of outstanding
+  securities, if the market has a debt cap. It needs the rate or price, and is never overdue.
+- ``RATE_FIX``: From the start of a floating coupon's period to its record date, but not for a first
+  coupon whose rate was set at issue. It needs the rate.
+- ``AUCTION_CLOSE``, ``AUCTION_ALLOT``: On the day of the auction. The first needs the cut-off price
+  and the amount, and the second the allotments.
+- ``AUCTION_SETTLE``: On the settlement date. It needs ``AUCTION_ALLOT``.
+- ``OFFER_CLOSE``, ``OFFER_SETTLE``: On the settlement date, or two business days later for a direct
+  offer that is still open. The refund of a cancelled offer is due at once.
+- ``DVP_SETTLE``: On an accepted trade's settlement date, or at once if it has none. Either side may
+  send it.
+- ``COUPON_DECLARE``, ``COUPON_PAY``, ``REDEEM``: On the payment day. One transaction pays all
+  remaining holders.
 """
 
 from __future__ import annotations

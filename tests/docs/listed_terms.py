@@ -10,6 +10,7 @@ import inspect
 import re
 from collections.abc import Callable, Iterable
 from itertools import pairwise
+from textwrap import dedent
 from types import ModuleType
 
 from scenarios.syntax.descriptions import as_text
@@ -35,7 +36,7 @@ def term_table(heading: str, docstring: str | None, required: Iterable[str]) -> 
 def key_table(heading: str, function: Callable[..., object]) -> str:
     """The list in a function's docstring, which must have each key that the function writes."""
     keys = []
-    for node in ast.walk(ast.parse(inspect.getsource(function))):
+    for node in ast.walk(ast.parse(dedent(inspect.getsource(function)))):
         match node:
             case ast.Dict():
                 keys += (key.value for key in node.keys if isinstance(key, ast.Constant))

@@ -3,6 +3,9 @@
 A seat counts towards the quorum at once, so a node that can't use it may stop the network. Each
 validator therefore measures its observers' lag, and states it in its handshakes (``gate``). No
 message is needed that an earlier release would refuse.
+
+If no quorum reports a new node as current, ``chainsim submit`` warns, and waits five seconds for
+Ctrl-C before it asks for the seat. ``chainsim.Party`` doesn't warn.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""``/health`` and ``/metrics`` of a validator, over HTTP, in OpenMetrics text."""
+"""``/health`` and ``/metrics`` of a validator, over HTTP, in OpenMetrics text.
+
+The last line of ``/health`` has the values of the metrics ``chainsim_release``,
+``chainsim_rules_supported`` and ``chainsim_rules_version``.
+"""
 
 from __future__ import annotations
 

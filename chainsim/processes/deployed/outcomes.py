@@ -3,6 +3,9 @@
 The ledger compares exact contents, but a relative time such as ``"+600s"`` differs in each
 submission. If the folder has lost its record of the first submission, the client therefore fetches
 that transaction from the validators, and compares all other fields itself.
+
+Such a repeated request moves no money. ``chainsim export`` shows it with the code ``REPEAT``, or
+with ``E_DUP`` if its body differs, as a relative time always does.
 """
 
 from __future__ import annotations

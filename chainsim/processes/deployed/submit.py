@@ -264,7 +264,8 @@ class OperatorClient(DeployedDriver):
         await self._warn_of_seats(fresh, timeout_us)
         queue_limit = self.role.spec.parameters.limits.client_queue
         for intent in await self._under_current_rules(call, fresh):
-            # Only transfers overlap: anything else may depend on what comes before it.
+            # Only transfers overlap: anything else may depend on what comes before it. They may
+            # change order if a validator fails.
             is_transfer = type_of(intent.operation) in TRANSFERS
             if not (is_transfer and self._after_transfer):
                 await self._settle()
@@ -357,7 +358,8 @@ class OperatorClient(DeployedDriver):
 
     def abandon(self) -> None:
         """Stops resending the pending requests. They may still take effect, but only until a later
-        request does, whose number moves the request window past them (PBFT rule 30)."""
+        request does, whose number moves the request window past them (PBFT rule 30). A request with
+        an invalid signature stays pending until then, because validators don't answer it."""
         self.boot(self.now_us())
         self._plan(None)
         for intent in self.intents.open(self.chain):

@@ -2,6 +2,8 @@
 
 The process runs the simulator's links and timers on the real clock. Each message from a socket
 passes through its simulated link before it reaches the node.
+
+Each link gets the sender's full bandwidth, but a node's incoming links share its ``downlink``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Decides which parts of a scenario can run as real processes."""
+"""Decides which parts of a scenario can run as real processes.
+
+These faults need a simulation: ``lost-fsync``, ``stage``, ``priorities``, ``change-view``,
+``diverge``, ``outsider``, and ``mangle`` with ``nth``, ``picks``, ``hold`` or ``hold_until``. So
+does making the current ``primary`` Byzantine during the run. ``chainsim show`` lists such faults.
+Entry nodes (``via``) and standby sites are refused, also by ``deploy``.
+"""
 
 from __future__ import annotations
 

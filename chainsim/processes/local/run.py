@@ -7,7 +7,12 @@ Node files are kept in a temporary folder (under ``TMPDIR``) that is deleted aft
 processes end with the command, even if it is killed. If a process dies unexpectedly or fills its
 disk, the run reports the cause and exits with 70.
 
+In the summary, ``virtual_time_us`` is wall-clock time, and a request's wait for its client's CPU
+(``client-cpu``) includes the client's fsync. A stalled process can make validators replace a
+healthy leader, so the checks tolerate such a view change.
 
+Newcomers start with the other nodes. A new node gets no blocks until its ``admit`` is due, and then
+follows the same two stages as in a simulation.
 """
 
 from __future__ import annotations

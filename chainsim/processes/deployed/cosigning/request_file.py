@@ -2,6 +2,8 @@
 
 The file holds the encoded transaction and the approvals so far (see the ledger's ``approvals``). It
 has no description, and every field is covered by each signature.
+
+Under version 1 of the ledger's rules, only RULES_UPGRADE can be signed in this way.
 """
 
 from __future__ import annotations
