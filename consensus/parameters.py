@@ -30,8 +30,11 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     """The rules in which implementations of QBFT differ; ``consensus/qbft/README.md`` has them."""
 
     early_round_change: bool = True
-    """Join a later round as soon as f+1 validators ask for one. If false, it takes a quorum. True
-    models Besu's ``--Xqbft-enable-early-round-change``."""
+    """Join a later round as soon as f+1 validators ask for one. If false, it takes a quorum. After
+    a lost quorum, this rule lets blocks resume when the current round ends, if f+1 validators kept
+    running and the next proposer is up. It is no help after a partition. True models Besu's
+    experimental ``--Xqbft-enable-early-round-change``, which has no effect from 26.4.0 to 26.8.0.
+    """
     remember_round: bool = True
     """Keep the round and the votes across a restart. If false, a validator starts again in round
     0 and counts against f at that height, so restarts alone can fork the chain."""
@@ -53,7 +56,8 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     """The time after a block at which an empty one follows; never less than ``block_interval``. The
     rounds of empty blocks can time out too. Left out: no empty blocks."""
     max_round_timeout_us: int | None = None
-    """The cap on the doubling time-out of later rounds; GoQuorum's ``maxrequesttimeoutseconds``.
+    """The cap on the doubling time-out of later rounds; GoQuorum's ``maxrequesttimeoutseconds``,
+    which Besu lacks. The network then waits at most this long for a failed proposer.
     Validators that are in different rounds at the cap meet only through ``early_round_change``.
     Left out: ``max_view_timeout``, or else no limit."""
     execute_before_voting: Annotated[bool, OPTIONAL] = False
@@ -62,8 +66,8 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     out: false."""
     max_build_percent: Positive | None = None
     """The execution time that a new block may hold, in percent of ``block_interval``; Besu's
-    ``--poa-block-txs-selection-max-time``. A slower transaction is never proposed. Left out, or
-    with an interval of 0: no limit."""
+    ``--poa-block-txs-selection-max-time``. A slower transaction is never proposed, so the
+    run violates liveness. Left out, or with an interval of 0: no limit."""
     max_clock_lead_us: int | None = None
     """Reject a block whose time is ahead of the local clock by more than this, or less than the
     block interval after its parent's. Round 0 then starts one block interval after the previous
@@ -114,7 +118,8 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
     piece_bytes: Limit = 16 * 1024
     """Size of the keys and values in one piece of a transferred state, unless it is a single
     entry. A larger subtree is sent as its children's hashes. Smaller pieces make a transfer take
-    more round trips. Left out: 16384."""
+    more round trips. On a slow link, lower it until a piece arrives within ``status_interval``.
+    Left out: 16384."""
     pieces_per_source: Limit = 64
     """Outstanding requests for pieces of a state, per member; fewer while answers queue up. Left
     out: 64."""

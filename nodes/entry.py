@@ -4,6 +4,10 @@
     client <───── Reply ────── entry node, once it has executed the block
 
 The other nodes send such a party no replies. ``entry_client`` has the client's part.
+
+A full observer's answer may lag by up to ``consensus.status_interval``. An entry node's censorship
+can't be simulated under Raft, whose messages are opaque. A malicious client sends its attacks
+directly to the validators.
 """
 
 from __future__ import annotations

@@ -31,6 +31,10 @@ validator that has it. That validator refuses a candidate with an older log. Thi
 only for an entry that reached the majority in its own term; earlier entries are committed with it
 (rule 14, the paper's figure 8).
 
+**Differences from etcd.** Pre-vote is always on, the first validator is the first leader, and no
+snapshots are sent. A leader whose disk has stalled stays, as long as a majority of followers store
+the entries; etcd's leader waits for its own disk, and is replaced.
+
 ``log`` is the durable state, ``replica`` routes events, ``messages`` has the wire format, and
 ``claims`` states the steps of this argument for the checks (rule 19).
 """

@@ -32,7 +32,9 @@ class Qbft(Table, frozen=True, kw_only=True):
 
 class Besu(Table, frozen=True, kw_only=True):
     """The ``qbft`` section of a Besu genesis file. Selects the preset ``besu``; a value given here
-    must not contradict the setting that it stands for."""
+    must not contradict the setting that it stands for. It is valid only with
+    ``protocol = "besu"``, so leave it out when you compare protocols. Vary its parameters as in
+    ``--vary consensus.besu.requesttimeoutseconds=2,20``."""
 
     blockperiodseconds: PositiveSeconds | None = None
     """Sets ``block_interval``. If both are left out: 1."""

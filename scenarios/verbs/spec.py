@@ -166,7 +166,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     country: Country | None = None
     """The country of a new party. Left out: ``genesis.country``, or else unknown."""
     city: str | None = None
-    """The city of a new client or node."""
+    """The city of a new client or node. Left out: for an investor's client, its custodian's city;
+    for a node, its party's city, or else the first validator's."""
     reference: Annotated[Reference, Placeholder("TEXT")] | None = None
     """The idempotency key of the verb. A repetition does nothing and has the first outcome, even a
     failure; a different verb with the same key fails with ``E_DUP``. The key belongs to the party
@@ -190,7 +191,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     origin: str | None = None
     """The file and line, for messages. The loader fills it in."""
     via: Name | None = None
-    """The only entry node of all its transactions, whoever sends them."""
+    """The only entry node of all its transactions, whoever sends them, also for
+    retransmissions. A stress test then runs in full."""
 
     @property
     def kind(self) -> str:

@@ -1,4 +1,8 @@
-"""Predicts the measurements of a running etcd and BFT-SMaRt in docs/reference/measurements.md."""
+"""Predicts the measurements of a running etcd and BFT-SMaRt in docs/reference/measurements.md.
+
+All members ran on one machine, behind a TCP proxy on loopback. Their tail latencies were too noisy
+to use.
+"""
 
 from __future__ import annotations
 

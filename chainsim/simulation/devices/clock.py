@@ -1,7 +1,7 @@
 """A node's local clock: the time that it shows, and how long its timers run.
 
 A host with an exact clock has no ``Clock``. Faults change a clock's offset (``skew``, ``jump``) or
-its rate (``drift``).
+its rate (``drift``). If a clock jumps back, its node treats the negative elapsed time as zero.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ Congestion control is Reno (RFC 5681). Loss detection is RACK with a tail loss p
 the retransmission time-out (RTO) follows RFC 6298. Constants are Linux's defaults. Segments that
 leave together are accounted for together, and the time of their acknowledgement is known when they
 leave, so no packet needs an event of its own.
+
+The Mathis formula predicts a long transfer's throughput from the round trip and the packet loss. It
+leaves out time-outs, so at high loss it is above this model.
 """
 
 from __future__ import annotations

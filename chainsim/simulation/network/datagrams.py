@@ -3,6 +3,8 @@
 A message leaves when the network card has sent everything before it (bandwidth), then takes the
 link's latency. Links don't preserve order. Faults are looked up at send time; a link without active
 faults needs one random number. ``send_queue`` has the rules for a congested link.
+
+With ``network.downlink``, messages then queue at the receiver in order of arrival.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ as its arrival time and those of all earlier messages are known. So CPUs can sti
 TCP also applies to the links of clients. Its constants come from the RFCs and Linux's defaults;
 none is fitted. The exception is the reset after 5 s, an *estimate* for a service that detects dead
 peers itself. Linux alone retries for about 15 minutes.
+
+Not modelled: CUBIC and BBR, delayed acknowledgements and the bandwidth of acknowledgements, the
+variance of the round trip, TLS, a slow reader's receive window, and loss from full router queues.
 """
 
 from __future__ import annotations

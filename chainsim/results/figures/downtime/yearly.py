@@ -12,6 +12,9 @@ For the recovery under Besu's rules, the factor 1.44 applies without
 ``consensus.qbft.early_round_change``. It is 1 / ln 2, the mean for outages of widely spread
 lengths. It assumes that operators don't restart all validators, and that the proposer of the round
 in which they meet is up.
+
+With ``calendar.hours``, the figures and ``expect.max_downtime_per_year`` count the opening hours of
+the year from ``calendar.start``. Failures and repairs are taken to be equally likely at all times.
 """
 
 from __future__ import annotations
