@@ -50,6 +50,7 @@ class Connectivity:
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
+        self.paused: Final[set[NodeId]] = set()
         self.diverged: Final[dict[NodeId, Inability]] = {}
         """The state of each ``Disqualified`` validator; it may still follow the chain."""
         self._honest: Final = honest
@@ -74,6 +75,10 @@ class Connectivity:
             self.running.add(record.node)
         else:
             self.running.discard(record.node)
+        if record.state == "paused":
+            self.paused.add(record.node)
+        else:
+            self.paused.discard(record.node)
         self._node_since[record.node] = self.changed_us = record.at_us
         self._changed(record.at_us)
 
