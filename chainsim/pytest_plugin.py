@@ -186,11 +186,12 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_setup() -> None:
-    """Keeps ``-W error`` from raising an ``Untested`` that ``pytest.warns`` passes on."""
+    """Keeps ``-W error`` from raising a warning of the kit that ``pytest.warns`` passes on."""
     if "chainsim.testing" in sys.modules:
-        from chainsim.support.advisories import Untested, exempt_from_blanket_error
+        from chainsim.support.advisories import Inconclusive, Untested, exempt_from_blanket_error
 
         exempt_from_blanket_error(Untested)
+        exempt_from_blanket_error(Inconclusive)
 
 
 @pytest.hookimpl(trylast=True)

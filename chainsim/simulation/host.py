@@ -32,7 +32,7 @@ Handler = Callable[[Event], list[do.Effect]]
 class SimHost(Processor):
     """A machine of the simulated world. Its process may end and start again."""
 
-    __slots__ = ("_remaining_us", "factory", "kept", "user")
+    __slots__ = ("_remaining_us", "boot_milestones", "factory", "kept", "user")
 
     REMOTE: ClassVar[bool] = False
     """Whether the node runs in another OS process, so that ``node`` is only a proxy."""
@@ -49,6 +49,8 @@ class SimHost(Processor):
         """Remaining CPU work when the process was paused."""
         self.user: Final = User()
         """For a client: the user whose transactions it sends."""
+        self.boot_milestones: list[do.Milestone] = []
+        """The milestones that the latest boot has announced, most of them from the disk."""
 
     @property
     def up(self) -> bool:
@@ -104,6 +106,7 @@ class SimHost(Processor):
         self.busy_until_us = now_us
         self._world.network.process_changed(now_us, self)
         effects = self.handler(Boot(self.local(now_us), contents.log, contents.blocks))
+        self.boot_milestones = [effect for effect in effects if isinstance(effect, do.Milestone)]
         if promises := self.promised.booted():
             self._world.recorder.detail(Rebooted(now_us, self.id, *promises))
         if effects:

@@ -36,6 +36,12 @@ class Untested(UserWarning):
     ``check()`` saw a violation of safety; or no new process could repeat the run of a ``Node``."""
 
 
+class Inconclusive(UserWarning):
+    """A step of a test can't show what it seems to: ``check()`` claims progress in an unfinished
+    run, a wait is for a milestone that the protocol doesn't report, fewer validators meet a
+    ``count`` than it suggests, or ``waiting()`` asks a validator that is down."""
+
+
 class Caller(NamedTuple):
     """The line of a test or script that called chainsim."""
 

@@ -28,7 +28,7 @@ from collections.abc import Iterable
 
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
-from chainsim.support.advisories import MissedExpectation, NoVerdict, Untested
+from chainsim.support.advisories import Inconclusive, MissedExpectation, NoVerdict, Untested
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
@@ -42,6 +42,7 @@ __all__ = [
     "CheckFailed",
     "Cluster",
     "ClusterFailure",
+    "Inconclusive",
     "Injected",
     "MessageRow",
     "MissedExpectation",

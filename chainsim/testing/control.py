@@ -43,6 +43,7 @@ from chainsim.testing.predicates import Predicates, name_of, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.truth import guarded_run
+from chainsim.testing.unfinished import warn_if_unfinished
 from chainsim.testing.untested import warn_untested
 from nodes.ledger.transactions import Transaction
 from scenarios.loader import resolved_toml
@@ -101,7 +102,10 @@ class Cluster(MessageRules):
         """The limits that the last ``check`` found unmet, until the run continues."""
         self.failed_invariants = []
         """The names of the predicates of ``always`` that have failed."""
+        self._failures_of_invariants: Final[list[str]] = []
+        """Each of those names with its time, as the saved scenario records them."""
         self._invariants = []
+        self._lost_pools = set()
         self._predicates = Predicates()
         self._oversights = Oversights()
         self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
@@ -239,7 +243,7 @@ class Cluster(MessageRules):
 
         If it fails an assertion or returns a false value other than None, the running operation
         stops at the end of that microsecond and raises ``CheckFailed``. The predicate is then
-        dropped. It is not part of the saved scenario.
+        dropped. The saved scenario names it and the time, but can't evaluate it.
         """
         require_function(predicate)
         self._invariants.append(predicate)
@@ -257,7 +261,9 @@ class Cluster(MessageRules):
             try:
                 self._check_invariant(predicate)
             except BaseException:  # ``pytest.fail`` raises no ``Exception``
-                self.failed_invariants.append(name_of(predicate))
+                name, when = name_of(predicate), self._moment()
+                self.failed_invariants.append(name)
+                self._failures_of_invariants.append(f"{name} at {when}")
                 raise
 
     def _check_invariant(self, predicate: Callable[[Cluster], object]) -> None:
@@ -270,10 +276,11 @@ class Cluster(MessageRules):
 
     def _violated(self, predicate: Callable[[Cluster], object], reason: str) -> CheckFailed:
         self._invariants.remove(predicate)
-        world = self._simulation.world
-        when = moment(self._simulation.context.clock, world.now_us)
-        failure = f"always: {name_of(predicate)} failed at {when}: {reason}"
-        return CheckFailed(f"{failure}\n{verdict.standing(world)}", self)
+        failure = f"always: {name_of(predicate)} failed at {self._moment()}: {reason}"
+        return CheckFailed(f"{failure}\n{verdict.standing(self._simulation.world)}", self)
+
+    def _moment(self) -> str:
+        return moment(self._simulation.context.clock, self._simulation.world.now_us)
 
     def _not_reached(self, what: str, within_us: int) -> NotReached:
         where = verdict.standing(self._simulation.world)
@@ -303,7 +310,8 @@ class Cluster(MessageRules):
         as in ``check("safety", "longest outage <= 3s")``.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``.
+        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``, and
+        a claim of progress in an unfinished run with ``Inconclusive``.
         """
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):
@@ -320,13 +328,14 @@ class Cluster(MessageRules):
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
         if not names:
             warn_if_missed(result.expectations)
-            # The check at the end of an async test is not the test's own claim.
-            is_implicit = self._simulation.measurement.is_played
-            if not (result.chain or is_implicit or base.expect.liveness == "stalls"):
-                warn_untested(
-                    "check() passes, but no block was decided: submit a request and settle() "
-                    'first, or name what to judge, as in check("safety")'
-                )
+        if self._simulation.measurement.is_played:
+            return result  # the check at the end of an async test is not the test's own claim
+        if not (names or result.chain or base.expect.liveness == "stalls"):
+            warn_untested(
+                "check() passes, but no block was decided: submit a request and settle() "
+                'first, or name what to judge, as in check("safety")'
+            )
+        warn_if_unfinished(names, base.expect, result, self._simulation.world)
         return result
 
     def _overlooked(self) -> list[Oversight]:
@@ -348,7 +357,10 @@ class Cluster(MessageRules):
         """A scenario that reproduces all operations, ends now, and expects ``unmet_limits``."""
         scenario = self._recording.up_to(self.now_us)
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
-        return replace(scenario, expect=replace(scenario.expect, metric=tuple(limits)))
+        expect = replace(scenario.expect, metric=tuple(limits))
+        if self._failures_of_invariants:
+            expect = replace(expect, failed_invariants=tuple(self._failures_of_invariants))
+        return replace(scenario, expect=expect)
 
     def reproduces(self) -> bool:
         """Whether running ``scenario`` gives this run's digest. It does, unless the test patched

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Container, Iterable
 from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.checks.results import outcome_of
+from chainsim.support.advisories import Inconclusive, advise
+from chainsim.support.text.prose import first_few, listed
 from chainsim.testing.untested import warn_untested
 from chainsim.trace import records
 from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
+from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.external import INVALID_DECISION, NOTE, PARENT
 from consensus.types import NodeId, Sequence, View
 from scenarios.tables.expect_spec import MILESTONES
@@ -33,6 +37,21 @@ A validator's event is seen only once it is durable. To inject a fault before th
 ``when``.
 """
 OF_CLIENTS: Final = ("submitted", "final")
+_OF_PBFT_AND_QBFT: Final = (
+    "pre-prepare-accepted",
+    "prepared",
+    "checkpoint-stable",
+    "view-change-started",
+    "new-view-entered",
+    "epoch-entered",
+    "state-transfer-started",
+    "state-pieces-fetched",
+    "state-piece-refused",
+    "state-transferred",
+    "installed",
+    "accused",
+)
+"""The events that other protocols report only if they choose to."""
 
 
 class Filters(NamedTuple):
@@ -70,8 +89,42 @@ def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None
         warn_untested(f"count={count} doesn't wait for {subject}: count from 1")
 
 
+def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Record]) -> None:
+    """Warn if a wait may have timed out only because the protocol lacks its milestone."""
+    if _is_declared(event, protocol):
+        return
+    if any(seen.event == event for seen in filter(None, map(occurrence_of, trace))):
+        return
+    text = (
+        f'this protocol neither declares "{event}" nor has reported it, so the time-out proves '
+        "nothing: wait for a condition instead, such as a change of c.leader or c.views"
+    )
+    advise(Inconclusive(text))
+
+
+def _is_declared(event: str, protocol: Declaration) -> bool:
+    """Whether the declaration of a protocol shows that ``event`` is recorded when it happens."""
+    if event == LEADER_ELECTED:
+        # A hosted protocol need not have leaders, or name them.
+        return protocol.elects and not protocol.is_hosted
+    if event in (INVALID_DECISION, PARENT):
+        return protocol.is_hosted
+    if event in protocol.milestones or event not in _OF_PBFT_AND_QBFT:
+        return True
+    return protocol.speaks_pbft_or_qbft
+
+
+def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
+    """Warn if a wait that looks like one for every validator has counted some of them twice."""
+    nodes = set(watch.met_by)
+    if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
+        missing = listed(first_few(node for node in validators if node not in nodes))
+        text = f'count={len(validators)} counts events, and no "{watch.event}" came from {missing}'
+        advise(Inconclusive(f"{text}: to wait for every validator, use a condition, or node="))
+
+
 def occurrence_of(record: Record) -> Occurrence | None:
-    """The event of a milestone; None for a message, and for a block that is read from disk."""
+    """The event of a milestone; None for a message, and for a block or state read from disk."""
     match record:
         case records.Signed(view=view, sequence=block):
             return Occurrence("signed", view, block, block)
@@ -80,7 +133,7 @@ def occurrence_of(record: Record) -> Occurrence | None:
         case records.Executed(replayed=False, sequence=block):
             view = record.block.certificate.view if record.block is not None else 0
             return Occurrence("executed", view, block, block)
-        case records.Installed(sequence=block):
+        case records.Installed(replayed=False, sequence=block):
             return Occurrence("installed", None, block, block)
         case records.Proven(sequence=block):
             return Occurrence("proven", None, block, block)
@@ -112,10 +165,15 @@ class Watch(msgspec.Struct):
     event: str
     filters: Filters
     left: int
+    replayed: Container[Record]
+    """The milestones that restarts have replayed, which are no new events."""
+    met_by: list[NodeId] = []
+    """The node of each matching record so far."""
 
     def __call__(self, record: Record) -> bool:
         if self.matches(record):
             self.left -= 1
+            self.met_by.append(record.node)
         return self.left <= 0
 
     def matches(self, record: Record) -> bool:
@@ -130,7 +188,7 @@ class Watch(msgspec.Struct):
         if self.event == "height":  # any block from that height on
             lowest = max(sequence or 0, height or 0)
             return actual.event == "executed" and (actual.height or 0) >= lowest
-        if actual.event != self.event:
+        if actual.event != self.event or record in self.replayed:
             return False
         pairs = (view, actual.view), (sequence, actual.sequence), (height, actual.height)
         return all(None in (wanted, value) or wanted == value for wanted, value in pairs)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.testing.messages import MessageTable
-from chainsim.trace.records import Executed, Installed, NodeChanged, Record
+from chainsim.trace.records import Executed, Installed, NodeChanged, Reached, Record
 from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
@@ -23,7 +23,10 @@ class History:
     def __init__(self) -> None:
         self.records: Final[list[Record]] = []
         self.messages: Final = MessageTable(self.records)
-        self.final: Final[list[Name]] = []
+        self.final: Final[list[tuple[str, int]]] = []
+        """The party and number of each request whose result its client has accepted, in order."""
+        self.replayed: Final[list[Reached]] = []
+        """The records that only repeat, from a validator's disk, what it reached before a crash."""
         self.codes: Final[dict[Name, str]] = {}
         self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}
         """The results, by client and request number."""
@@ -56,9 +59,7 @@ class History:
             self._executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
             self.answers[record.node, record.number] = record
-            party = party_of(record.node)
-            operation = self._operations.get((party, record.number), b"")
-            self.final.append((operation, party, record.number))
+            self.final.append((party_of(record.node), record.number))
         elif isinstance(record, NodeChanged) and record.state == "up":
             self._chains.pop(record.node, None)
             if self._tips.pop(record.node, None):
@@ -66,7 +67,11 @@ class History:
 
     def transaction(self, party: str, number: int) -> Transaction | None:
         """The transaction of an executed request."""
-        return decode(self._operations.get((party, number), b""))
+        return decode(self.operation(party, number))
+
+    def operation(self, party: str, number: int) -> bytes:
+        """The encoded transaction of a request; empty until it is executed."""
+        return self._operations.get((party, number), b"")
 
     def chain(self, node: NodeId) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones."""

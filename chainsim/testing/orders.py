@@ -87,6 +87,16 @@ class Labels:
                 return self.sent[ticket][0]
         return f"{party}#{number}"
 
+    def of_sent(self, party: str, number: int) -> str:
+        """The label of the request that a client sent. No chain need have it, because a client may
+        accept a forged result."""
+        simulation = self._stepper.simulation
+        row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
+        if row is not None and (row.client, row.ticket) in self.sent:
+            label, _ = self.sent[row.client, row.ticket]
+            return label
+        return self.name(self._stepper.history.operation(party, number), party, number)
+
     def number(self, order: Order) -> int:
         """The request number of an order's latest submission; 0 until its client has signed it."""
         equal = [ticket for ticket, (_, sent) in self.sent.items() if sent == order]

@@ -16,6 +16,7 @@ from chainsim.runs.recording import Recording
 from chainsim.simulation.mangling import Chooser
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History
+from chainsim.testing.replayed_milestones import is_replayed
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, MessageMoved, Record
@@ -124,6 +125,11 @@ class Stepper:
             recorder.subscribe(kind, self.history.follow)
 
     def _on_record(self, record: Record) -> None:
+        if type(record) is records.Reached:
+            host = self.simulation.world.network.hosts[record.node]
+            boot = host.boot_milestones
+            if boot and is_replayed(record, boot, self.history.records):
+                self.history.replayed.append(record)
         self.history.add(record)
         if self.watch is not None and self.watch(record):
             self.watch = None

@@ -14,7 +14,15 @@ from chainsim.support.text.quantities import seconds
 from chainsim.testing import black_box, used_clusters
 from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.events import EVENTS, OF_CLIENTS, Filters, Watch, warn_of_ignored_filters
+from chainsim.testing.events import (
+    EVENTS,
+    OF_CLIENTS,
+    Filters,
+    Watch,
+    warn_if_met_by_few,
+    warn_if_never_reported,
+    warn_of_ignored_filters,
+)
 from chainsim.testing.oversights import Oversight, Oversights
 from chainsim.testing.predicates import Predicates, require_function
 from chainsim.testing.readings import Readings
@@ -98,10 +106,12 @@ class TimeOperations(Readings, ABC):
             raise WrongUse(f'unknown event "{event}"{nearest(event, events)}\n  events: {listed}')
         if filters.node is not None:
             filters = filters._replace(node=self._host(filters.node).id)
-        watch = Watch(event, filters, count)
+        watch = Watch(event, filters, count, self._stepper.history.replayed)
         earlier_records = len(self._stepper.history.records)
         if self._run_to_record(watch, self.now_us + within_us):
+            warn_if_met_by_few(watch, self.nodes)
             return
+        warn_if_never_reported(event, self._simulation.context.protocol, self.records)
         if event == "final" and filters.sequence is not None and filters.height is None:
             warn_untested(
                 f'for "final", sequence={filters.sequence} is the number that a client gave its '

@@ -176,6 +176,9 @@ class Expect(Table, frozen=True, kw_only=True):
     this is given, even empty, the results of steps and verbs don't fail the run either."""
     advisory: ExpectAdvisory | None = None
     """Expectations that are judged, but never fail the run. It needs ``set_aside``."""
+    failed_invariants: tuple[str, ...] | None = None
+    """Written by the test kit: each predicate of ``always`` that failed in the test that saved this
+    run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
 
     def with_advisory(self) -> Expect:
         """This table with the keys of ``advisory``. Lists are joined; else its own values win."""

@@ -79,7 +79,7 @@ def operations() -> str:
 
 
 def warnings() -> str:
-    names = ("Untested", "NoVerdict", "MissedExpectation")
+    names = ("Untested", "Inconclusive", "NoVerdict", "MissedExpectation")
     rows = [(f"`{name}`", as_text(_docstring(testing, name))) for name in names]
     return table(("warning", "cause"), rows)
 

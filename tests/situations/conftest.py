@@ -4,6 +4,8 @@ import pkgutil
 
 import pytest
 
+from tests.situations.steps import await_results
+
 SHIPPED = ("pbft", "qbft")
 
 
@@ -48,8 +50,10 @@ def cluster(cluster, clusters, protocol, request):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pyfunc_call(pyfuncitem):
-    """Ends each test with ``check()``. In a teardown, a violation would leave the test passed."""
+    """Lets the last replies arrive, and ends each test with ``check()``. In a teardown, a violation
+    would leave the test passed."""
     result = yield
     for c in pyfuncitem.funcargs["clusters"]:
+        await_results(c)
         c.check()
     return result

@@ -26,6 +26,13 @@ def agree(c, labels, nodes=None):
     c.run_until(lambda c: all(payments(c, node) == labels for node in nodes or c.nodes))
 
 
+def await_results(c):
+    """Waits until the clients have the result of each request that a validator has executed.
+    Unlike ``settle()``, this doesn't need the validators that are cut off to catch up."""
+    executed = {label for node in c.nodes for label in payments(c, node)}
+    c.run_until(lambda c: executed <= set(c.final))
+
+
 def enter_view(c, view, nodes=None):
     """Waits until ``nodes`` (default: all) work in ``view``."""
 

@@ -30,7 +30,7 @@ def named_complaints(
     checks: Sequence[CheckResult | CheckLine] = run.checks
     known = [*CHECK_GROUPS, *(it.name for it in RANKS), *(scenario.expect.checks or ())]
     for name in names:
-        if name not in known and not _is_limit(name):
+        if name not in known and not is_limit(name):
             hint = nearest(name, known) or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
             raise Refused(f'unknown check "{name}"{hint}')
     lines = [
@@ -48,7 +48,7 @@ def unmet_limits(
 ) -> dict[ExpectMetric, ExpectationLine]:
     """The limits among ``names`` that the run misses, with their verdicts. Raises ``Refused``."""
     figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
-    limits = [_valid_limit(text, scenario) for text in filter(_is_limit, names)]
+    limits = [_valid_limit(text, scenario) for text in filter(is_limit, names)]
     lines = {limit: limit_line(limit, scenario, figures, run.money) for limit in limits}
     return {limit: line for limit, line in lines.items() if not line.ok}
 
@@ -57,7 +57,7 @@ def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckL
     """Warn the caller of ``check`` of each named check or group that has no verdict."""
     for name in names:
         meant = [check for check in checks if is_named(name, check.name, check.kind)]
-        if not (_is_limit(name) or any(check.judged for check in meant)):
+        if not (is_limit(name) or any(check.judged for check in meant)):
             reason = meant[0].detail if meant else "it does not apply to this run"
             advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'))
 
@@ -86,5 +86,6 @@ def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:
     return limit
 
 
-def _is_limit(text: str) -> bool:
+def is_limit(text: str) -> bool:
+    """Whether an argument of ``check`` is a limit, and not the name of a check."""
     return any(sign in text for sign in "<>=")

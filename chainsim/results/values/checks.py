@@ -28,6 +28,7 @@ Subject = Literal[
     "refusals",
     "verb",
     "set_aside",
+    "failed_invariants",
 ]
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
 ``verb`` for the outcome of a verb."""

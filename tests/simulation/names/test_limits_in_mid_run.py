@@ -32,6 +32,7 @@ def test_uptime_in_mid_run_is_a_share_of_the_time_so_far():
     assert figures["uptime_ppm"].value == pytest.approx(1_000_000 - down_us / 30, abs=1)
 
 
+@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
 def test_an_open_outage_has_lasted_until_now():
     kit = with_outage()
     kit.run_for("12s")

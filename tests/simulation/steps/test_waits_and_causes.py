@@ -136,6 +136,7 @@ def test_running_table_counts_the_same_delays_as_the_final_one():
 
 
 @pytest.mark.parametrize("fault", ["", '{ kind = "crash", node = "v3", at = "1s" }'])
+@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
 def test_check_passes_at_every_moment_of_a_list_that_is_under_way(fault):
     text = f"""
         steps = [{PAY}, {PAY}, {PAY}]

@@ -36,6 +36,7 @@ def test_submitted_labels_execute_in_the_same_order_on_all_validators() -> None:
     assert c.sent["request"] == 4
     c.submit("e")
     assert c.code("e") == ""
+    c.settle()
     assert c.sent["new-view"] == 0
     c.check()
 

@@ -9,7 +9,15 @@ import pytest
 
 from chainsim import Node
 from chainsim.examples.one_leader import OneLeader
-from chainsim.testing import CheckFailed, Cluster, NotReached, NoVerdict, WrongUse, cluster
+from chainsim.testing import (
+    CheckFailed,
+    Cluster,
+    Inconclusive,
+    NotReached,
+    NoVerdict,
+    WrongUse,
+    cluster,
+)
 
 WORDS = tuple("abcdefghijklmn")
 CASH = "dealer-a/cash"
@@ -193,6 +201,7 @@ def test_named_check_without_a_verdict_warns_and_fails_only_on_request(name: str
     c = cluster()
     c.submit("a")
     with warnings.catch_warnings(record=True, action="error") as caught:
+        warnings.simplefilter("ignore", Inconclusive)
         c.check(name)
     assert [(each.category, each.filename) for each in caught] == [(NoVerdict, __file__)]
     with warnings.catch_warnings(action="error", category=NoVerdict):

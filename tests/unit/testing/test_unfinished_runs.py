@@ -19,6 +19,7 @@ STEPS = 80
 
 
 @pytest.mark.filterwarnings("ignore:.*no block was decided")
+@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
 def test_check_during_an_fsync_does_not_change_the_digest() -> None:
     judged, left_alone = cluster(n=4), cluster(n=4)
     for kit in (judged, left_alone):

@@ -75,7 +75,7 @@ CALLS: dict[str, Callable[[Any], object]] = {
     '"typo" is never': lambda c: "typo" in c.rejected,
     "dealer-a is a client": lambda c: (c.submit(ORDER), c.history("dealer-a")),
     "has no chain": lambda c: (c.submit(ORDER), c.chain("dealer-a")),
-    "no block was decided": lambda c: (c.submit("a"), c.check()),
+    "no block was decided": lambda c: (c.run_for("1s"), c.check()),
     "is true": lambda c: bool(c.party("dealer-a").pay(TOO_MUCH, to="dealer-b")),
 }
 

@@ -7,7 +7,7 @@ from chainsim.explore.generate.model import resized
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.studies.stress.outages.targets import used_entry_nodes
 from chainsim.studies.stress.screening.refusals import obstacle_in
-from chainsim.testing import NoVerdict, WrongUse, cluster
+from chainsim.testing import Inconclusive, NoVerdict, WrongUse, cluster
 from chainsim.trace.records import Final
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
@@ -62,7 +62,7 @@ def test_request_waits_for_its_node_without_blaming_the_protocol(protocol):
     c.submit("a", via=node)
     c.run_for("90s")
     assert answering_nodes(c) == []
-    with pytest.warns(NoVerdict, match=f"behind the entry node {node}"):
+    with pytest.warns(Inconclusive), pytest.warns(NoVerdict, match=f"behind the entry node {node}"):
         c.check("liveness", "longest outage <= 5s")
     c.restart(node)
     c.settle()

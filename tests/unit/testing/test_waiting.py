@@ -6,7 +6,7 @@ import ast
 
 import pytest
 
-from chainsim.testing import NotReached, Untested, cluster, messages, trio_seed
+from chainsim.testing import Inconclusive, NotReached, Untested, cluster, messages, trio_seed
 from chainsim.testing.clock import NetworkClock
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, occurrence_of
@@ -188,7 +188,7 @@ def test_waiting_lists_a_pool_until_its_requests_are_executed():
         c.submit("a", "b")
         c.run_for("100ms")
         assert sorted(c.waiting("r0")) == ["a", "b"]
-        with c.crash("r3"):
+        with c.crash("r3"), pytest.warns(Inconclusive):
             assert c.waiting("r3") == ()
     c.settle()
     assert c.waiting("r0") == ()

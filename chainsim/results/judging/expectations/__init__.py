@@ -128,4 +128,5 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "verb": verbs.outcomes,
     "step": ledger.steps,
     "refusals": ledger.refusals,
+    "failed_invariants": properties.failed_invariants,
 }

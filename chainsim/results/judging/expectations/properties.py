@@ -75,6 +75,20 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         yield facts.unless_early(verdict) if set(got) < set(wanted) else verdict
 
 
+def failed_invariants(scenario: Scenario, _facts: Facts) -> Iterator[ExpectationLine]:
+    """A line without a verdict for each predicate that failed in the test that saved the run. The
+    code may have been repaired since, which only the test can tell."""
+    for failure in scenario.expect.failed_invariants or ():
+        yield ExpectationLine(
+            name="always",
+            ok=True,
+            wanted=failure,
+            got="only the test can check it",
+            applicable=False,
+            doubt=f"the test saw its invariant fail: {failure}",
+        )
+
+
 def _names(names: Sequence[str]) -> str:
     return ", ".join(names) or "nobody"
 

@@ -1,0 +1,34 @@
+"""Tells the milestones that a restart replays from the disk from those that are new."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from chainsim.trace.records import NodeChanged, Reached, Record
+from consensus.effects import Milestone
+
+
+def is_replayed(
+    record: Reached, boot_milestones: Iterable[Milestone], earlier: Sequence[Record]
+) -> bool:
+    """Whether a boot announces a milestone that its validator had reached before the restart.
+
+    Neither fact is enough by itself. A boot can take a new step, such as halting on a damaged disk.
+    And a validator that has lost a decision in the crash really commits it again.
+    """
+    step = _step(record)
+    if not any(_step(milestone) == step for milestone in boot_milestones):
+        return False
+    is_before_boot = False
+    for other in reversed(earlier):
+        if other.node != record.node:
+            continue
+        if isinstance(other, NodeChanged) and other.state == "up":
+            is_before_boot = True
+        elif isinstance(other, Reached) and _step(other) == step:
+            return is_before_boot
+    return False
+
+
+def _step(milestone: Reached | Milestone) -> tuple[str, int, int, bytes]:
+    return milestone.event, milestone.view, milestone.sequence, milestone.digest
