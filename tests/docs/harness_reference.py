@@ -9,6 +9,7 @@ from functools import cached_property
 
 from chainsim import Node, testing
 from chainsim.checks import CHECKS
+from chainsim.testing import control
 from chainsim.testing.party import SimulatedParty
 from chainsim.testing.readings import Readings
 from chainsim.testing.unused_hooks import HOOKS
@@ -75,7 +76,9 @@ def arguments() -> str:
 def operations() -> str:
     readings = _public_names(Readings)
     names = [name for name in _public_names(testing.Cluster) if name not in readings]
-    return _members("call", testing.Cluster, names)
+    # The order of the groups in which a cluster lists its attributes, and then all others.
+    listed = [name for group in control._GROUPS.values() for name in group if name in names]
+    return _members("call", testing.Cluster, dict.fromkeys([*listed, *names]))
 
 
 def warnings() -> str:
