@@ -16,8 +16,10 @@ from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
 from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
+from chainsim.trace.records.transient import VariantHandled
 from consensus import effects as do
 from consensus.causes import Cause
+from consensus.common.replica import Replica
 from consensus.effects import TimerKey
 from consensus.events import Boot, Event, Receive, Submit
 from consensus.messages import Message
@@ -210,13 +212,31 @@ class SimHost(Processor):
 
     def set_handler(self, handle: Handler, forget: Iterable[TimerKey]) -> None:
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
-        self.handler = self._recorded(handle)
+        self.handler = self._recorded(self._transcribed(handle))
         assert self.node is not None
         use_handler = self._world.plain or self.work_watched or handle != self.node.handle
         use_handler = use_handler or self.cores is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
         for key in forget:
             self.timers.forget(key)
+
+    def _transcribed(self, handle: Handler) -> Handler:
+        """Wrap the handler of a replica that overrides ``handle``, so that checks see both sides
+        of the override."""
+        replica = getattr(self.node, "replica", None)
+        if not isinstance(replica, Replica) or type(replica).handle is Replica.handle:
+            return handle
+
+        def transcribed(event: Event) -> list[do.Effect]:
+            at_us = event.now_us if self.clock is None else self.clock.read_at_us
+            if isinstance(event, Receive) and not self.timers.ids:
+                self.inspect(at_us)  # it has lost its last timer, so no expiry will show that
+            shipped = replica.core.transcript = []
+            effects = handle(event) or []
+            self._world.recorder.detail(VariantHandled(at_us, self.id, event, effects, shipped))
+            return effects
+
+        return transcribed
 
     def _recorded(self, handle: Handler) -> Handler:
         """Wrap a validator's handler so that its steps are kept, if a check wants them."""

@@ -170,12 +170,16 @@ class Processor(HostBase):
         else:
             self._fire(now_us, key)
 
+    def inspect(self, now_us: int) -> None:
+        """Record the replica's broken invariants, unless effects of its last step are pending."""
+        if self.violations is not None and self.released is None:
+            for what in self.violations(self.timers.ids):
+                self._world.recorder.detail(Inconsistent(now_us, self.id, what))
+
     def _fire(self, now_us: int, key: TimerKey) -> None:
         if now_us != self._fired_us:
             self._fired_us, self._firings = now_us, 0
-            if self.violations is not None and self.released is None:
-                for what in self.violations(self.timers.ids):
-                    self._world.recorder.detail(Inconsistent(now_us, self.id, what))
+            self.inspect(now_us)
         self._firings += 1
         assert self._firings < MAX_FIRINGS, f"the timer {key[0]} of {self.id} fires without end"
         self.timers.forget(key)

@@ -39,6 +39,7 @@ from consensus.effects import (
     TimerKey,
 )
 from consensus.elapsed import Elapsed
+from consensus.events import Event
 from consensus.evidence import Judge, Rules, verify
 from consensus.messages import Certificate, Checkpoint, Message, Request, Vote, rewritten
 from consensus.misbehaviour import Misbehaviour
@@ -75,6 +76,8 @@ class Core(ABC):
     before_signing: Callable[[Message], Message]
     counts_vote: Authentic
     accepts_certificate: Accepts
+    transcript: list[Event | Effect] | None = None
+    """If the simulator sets a list, the shipped ``handle`` appends its events and effects."""
 
     def __init__(
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]

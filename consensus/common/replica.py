@@ -248,7 +248,10 @@ class Replica(ABC):
                 core.transfer.proceed()
             if core.catch_up.back_off.active:
                 core.catch_up.review_back_off(getattr(event, "message", None))
-        return core.finish()
+        effects = core.finish()
+        if core.transcript is not None:
+            core.transcript += event, *effects
+        return effects
 
     def _receive(self, message: Message) -> None:
         """Route a message after the cheap checks: type, chain, sender, epoch and membership."""

@@ -93,6 +93,15 @@ class Inconsistent(Record, frozen=True, tag="inconsistent"):
     what: str
 
 
+class VariantHandled(Record, frozen=True, tag="variant-handled"):
+    """A validator handled an event, and its replica overrides the ``handle`` of PBFT or QBFT."""
+
+    event: Event
+    effects: list[Effect]
+    shipped: list[Event | Effect]
+    """The events that the shipped ``handle`` got meanwhile, and the effects that it returned."""
+
+
 class Claimed(Record, frozen=True, tag="claimed"):
     """A value that a node's protocol stated (a claim) took effect."""
 

@@ -1,0 +1,127 @@
+"""Finds variants of PBFT and QBFT whose own ``handle`` discards or withholds a type of message.
+
+The invariants (``rules.Invariants``) read a replica's state. They assume that it holds what has
+arrived, and that what it records as sent has left. The shipped ``handle`` ensures both, and these
+rules do so for an override. A validator incurs a *debt* for a type of message if
+
+- it discards an honest node's message for its next step, or
+- its replica signs a message, and ``handle`` doesn't send it with a valid signature.
+
+Duplicates and stale, early or forged messages create no debt. The protocols tolerate loss and
+delay, so any later message of that type that gets through settles it. An old debt at the end of the
+run is a violation, even if resends, view changes or other validators have made up for it.
+
+Clients' requests are left out, because a variant may have its own rules for admitting them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from chainsim.checks.base import Finding, one
+from chainsim.checks.context import RunEnd
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import VariantHandled
+from consensus.certificates import signed_by_member
+from consensus.common.core import Core
+from consensus.common.invariants import signs
+from consensus.effects import Broadcast, Send
+from consensus.events import Boot, Receive
+from consensus.messages import Checkpoint, Message, Proposal, Status, Vote
+
+GRACE_INTERVALS: Final = 4
+"""The status intervals for which a variant may put messages aside, as for batching."""
+
+TAKE: Final = "discarded {} that it needed, and accepted no later one"
+SEND: Final = "signed {}, but sent neither that nor a later one"
+"""The duties of a validator towards a type of message, each as the text of its violation."""
+
+
+class Overrides(Rules):
+    """Compares what reaches and leaves a variant with what its shipped part takes and makes."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
+        self._debts: dict[tuple[str, str, str], Finding] = {}
+        """The open debts, by validator, duty and type of message."""
+        self._passed: Final[dict[tuple[str, str, str], tuple[int, ...]]] = defaultdict(tuple)
+        """The highest ``_place`` of a message that got through, under the same keys."""
+        self._last_us: Final[dict[str, int]] = {}
+        """When each validator last had an event, and so a chance to settle its debts."""
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(VariantHandled, self._on_handled)
+
+    def at_end(self, end: RunEnd) -> list[Finding]:
+        grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
+        return [it for it in self._debts.values() if it.at_us + grace_us < self._last_us[it.node]]
+
+    def _on_handled(self, record: VariantHandled) -> None:
+        node, event = record.node, record.event
+        if node not in self._context.honest:
+            return
+        self._last_us[node] = record.at_us
+        core = self._context.node_of(node).replica.core  # type: ignore[attr-defined]
+        if isinstance(event, Receive) and event.message.sender != node and not record.shipped:
+            if record.effects:  # the override has its own code for this message
+                self._settle(node, TAKE, event.message)
+            elif self._is_genuine(core, event.message) and self._is_due(core, event.message):
+                self._owe(record, TAKE, event.message)
+        for step in record.shipped:
+            if isinstance(step, Receive):
+                self._settle(node, TAKE, step.message)
+            elif isinstance(step, Send | Broadcast) and step.message.sender == node:
+                self._owe(record, SEND, step.message)
+        for sent in record.effects:
+            if not isinstance(sent, Send | Broadcast) or sent.message.sender != node:
+                continue
+            # The shipped replica may itself send a message unsigned, or under an earlier key.
+            if sent in record.shipped or (sent.to and self._is_genuine(core, sent.message)):
+                self._settle(node, SEND, sent.message)
+        # A crash loses what was put aside, and a validator that may not vote owes nothing.
+        if isinstance(event, Boot) or core.halted or not signs(core):
+            self._debts = {key: debt for key, debt in self._debts.items() if debt.node != node}
+
+    def _owe(self, record: VariantHandled, duty: str, message: Message) -> None:
+        node, key = record.node, (record.node, duty, message.TYPE)
+        if _place(message) > self._passed[key]:  # else it may be a duplicate
+            what, height = duty.format(one(message.TYPE)), self._cluster.validators[node].height
+            self._debts.setdefault(key, Finding(record.at_us, node, height, what, Failure.LAPSE))
+
+    def _settle(self, node: str, duty: str, message: Message) -> None:
+        key = node, duty, message.TYPE
+        self._passed[key] = max(self._passed[key], _place(message))
+        self._debts.pop(key, None)
+
+    def _is_genuine(self, core: Core, message: Message) -> bool:
+        """Whether an honest member has signed ``message`` in the replica's epoch."""
+        verify, is_honest = self._context.verifier.verify, message.sender in self._context.honest
+        return is_honest and signed_by_member(core.chain, core.committee, verify, message)
+
+    def _is_due(self, core: Core, message: Message) -> bool:
+        """Whether a message concerns the replica's next step, and so is neither stale nor early."""
+        protocol, (view, sequence) = self._context.protocol, message.slot()
+        is_next, is_leader = sequence == core.executed + 1, core.leader == core.id
+        if isinstance(message, Vote) and not is_leader:  # it is early until its proposal is known
+            is_next &= _place(message) <= self._passed[core.id, TAKE, protocol.proposal.TYPE]
+        if isinstance(message, Proposal | Vote):
+            return is_next and view == core.view and core.active
+        if isinstance(message, protocol.changes):
+            # Under QBFT, a round begins at once, and only its proposer awaits the ROUND-CHANGEs.
+            is_open = view > core.view or (view == core.view and (is_leader or not core.active))
+            return is_open and (is_next or not protocol.rounds)
+        if isinstance(message, Checkpoint):
+            return core.stable < sequence <= core.high
+        if isinstance(message, Status):
+            return view >= core.view and sequence >= core.executed
+        return is_next
+
+
+def _place(message: Message) -> tuple[int, ...]:
+    """Orders the messages of one type by epoch, sequence and view."""
+    return message.epoch, *reversed(message.slot())

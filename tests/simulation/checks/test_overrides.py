@@ -1,0 +1,222 @@
+"""A variant that overrides ``handle`` is judged by what reaches it and what it sends."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.strategies import drawn
+from chainsim.testing import cluster
+from consensus.common.catch_up import STATUS
+from consensus.effects import Broadcast, Send, SetTimer
+from consensus.events import Receive, TimerFired
+from consensus.messages import Checkpoint, Request, Statement
+from consensus.pbft.replica import Replica as Pbft
+from consensus.qbft.replica import Replica as Qbft
+from consensus.raft.replica import Replica as Raft
+from scenarios.loader import load
+from tests.cases import sized
+
+pytestmark = pytest.mark.slow
+
+
+def is_message(item, kind):
+    return isinstance(item, Receive | Send | Broadcast) and kind == item.message.TYPE
+
+
+# Each override takes the replica, the event, the shipped ``handle`` and a type of message.
+
+
+def discards(_replica, event, shipped, kind):
+    return [] if is_message(event, kind) else shipped(event)
+
+
+def withholds(_replica, event, shipped, kind):
+    return [effect for effect in shipped(event) if not is_message(effect, kind)]
+
+
+def spoils_signature(_replica, event, shipped, kind):
+    effects = shipped(event)
+    for index, effect in enumerate(effects):
+        if is_message(effect, kind):
+            effects[index] = replace(effect, message=replace(effect.message, signature=b"wrong"))
+    return effects
+
+
+def ignores_status_timer(_replica, event, shipped, _kind):
+    return [] if isinstance(event, TimerFired) and event.key == STATUS else shipped(event)
+
+
+def sets_no_timer(_replica, event, shipped, _kind):
+    return [effect for effect in shipped(event) if not isinstance(effect, SetTimer)]
+
+
+def changes_nothing(_replica, event, shipped, _kind):
+    return shipped(event)
+
+
+def discards_duplicates(replica, event, shipped, _kind):
+    # A repeated request or STATUS asks for a resend, so it is no mere duplicate.
+    if isinstance(event, Receive) and not is_message(event, "status"):
+        if event.message in replica.kept and not isinstance(event.message, Request):
+            return []
+        replica.kept.append(event.message)
+    return shipped(event)
+
+
+def discards_stale(replica, event, shipped, _kind):
+    message = getattr(event, "message", None)
+    if isinstance(message, Statement | Checkpoint) and message.sequence <= replica.stable:
+        return []
+    is_change = is_message(event, "view-change") or is_message(event, "new-view")
+    if is_change and (message.view, False) < (replica.view, replica.active):
+        return []
+    return shipped(event)
+
+
+def discards_first(replica, event, shipped, kind):
+    if is_message(event, kind) and not replica.kept:
+        replica.kept.append(event)
+        return []
+    return shipped(event)
+
+
+def defers_to_next_event(replica, event, shipped, kind):
+    due = [replace(earlier, now_us=event.now_us) for earlier in replica.kept]
+    replica.kept.clear()
+    if is_message(event, kind):
+        replica.kept.append(event)
+    else:
+        due.append(event)
+    return [effect for each in due for effect in shipped(each)]
+
+
+def routes_by_itself(replica, event, shipped, kind):
+    if not is_message(event, kind):
+        return shipped(event)
+    replica.core.begin(event.now_us)
+    replica.core.route(event.message)
+    return replica.core.finish()
+
+
+def unicasts(_replica, event, shipped, kind):
+    effects = []
+    for effect in shipped(event):
+        if isinstance(effect, Broadcast) and is_message(effect, kind):
+            effects += [Send(peer, effect.message) for peer in effect.to]
+        else:
+            effects.append(effect)
+    return effects
+
+
+class Overriding:
+    """Applies ``PLAN`` at one validator, or at all if it names none."""
+
+    PLAN: ClassVar = changes_nothing, "", ""
+
+    def __init__(self, environment):
+        super().__init__(environment)
+        self.name, self.kept = environment.id, []
+
+    def handle(self, event):
+        override, kind, node = self.PLAN
+        if node in ("", self.name):
+            return override(self, event, super().handle, kind)
+        return super().handle(event)
+
+
+class PbftVariant(Overriding, Pbft):
+    DECLARATION = Pbft.DECLARATION
+
+
+class QbftVariant(Overriding, Qbft):
+    DECLARATION = Qbft.DECLARATION
+
+
+class RaftVariant(Overriding, Raft):
+    DECLARATION = Raft.DECLARATION
+
+
+def findings_after_view_change(protocol):
+    """The findings of a run in which r1 becomes the leader, and a checkpoint becomes stable."""
+    settings = {"consensus.checkpoint_interval": 2, "consensus.window": 8}
+    c = cluster(4, protocol=protocol, settings=settings)
+    c.change_view()
+    for label in "abc":
+        c.submit(label)
+        c.run_for("2s")
+    return [finding for check in c.result().checks for finding in check.findings]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "override", "kind", "node"),
+    [
+        (PbftVariant, discards, "new-view", "r3"),
+        (PbftVariant, discards, "commit", "r3"),
+        (PbftVariant, discards, "checkpoint", "r1"),
+        (PbftVariant, discards, "status", "r3"),
+        (PbftVariant, withholds, "prepare", "r3"),
+        (PbftVariant, withholds, "view-change", "r3"),
+        (PbftVariant, withholds, "new-view", "r1"),
+        (PbftVariant, withholds, "pre-prepare", "r1"),
+        (PbftVariant, spoils_signature, "commit", "r3"),
+        (PbftVariant, ignores_status_timer, "", "r3"),
+        (PbftVariant, sets_no_timer, "", "r3"),
+        (QbftVariant, discards, "proposal", "r3"),
+        (QbftVariant, discards, "commit", "r3"),
+        (QbftVariant, discards, "round-change", "r1"),
+        (QbftVariant, withholds, "round-change", "r3"),
+        (QbftVariant, withholds, "checkpoint", "r3"),
+        (QbftVariant, ignores_status_timer, "", "r3"),
+    ],
+)
+def test_validator_that_loses_a_type_of_message_or_timer_is_blamed(
+    monkeypatch, protocol, override, kind, node
+):
+    monkeypatch.setattr(Overriding, "PLAN", (override, kind, node))
+    findings = findings_after_view_change(protocol)
+    assert {it.node for it in findings if it.category == Failure.LAPSE} == {node}
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize(
+    "plan",
+    [
+        (changes_nothing, "", ""),
+        (discards_duplicates, "", ""),
+        (discards_stale, "", ""),
+        (discards_first, "new-view", "r3"),
+        (discards_first, "prepare", ""),
+        (defers_to_next_event, "commit", "r3"),
+        (routes_by_itself, "prepare", ""),
+        (unicasts, "commit", ""),
+    ],
+    ids=lambda plan: plan[0].__name__,
+)
+def test_correct_override_passes(monkeypatch, protocol, plan):
+    monkeypatch.setattr(Overriding, "PLAN", plan)
+    assert findings_after_view_change(protocol) == []
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize("override", [changes_nothing, discards_stale])
+def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, override):
+    monkeypatch.setattr(Overriding, "PLAN", (override, "", ""))
+    base = load("explore-base", (f"consensus.protocol={__name__}:{protocol.__name__}",))
+    for seed in range(sized(1, 25)):
+        assert run_scenario(drawn(base, "random", model_of(base), seed)).found == ()
+
+
+def test_raft_follower_that_discards_entries_is_blamed_for_lagging(monkeypatch):
+    monkeypatch.setattr(Overriding, "PLAN", (discards, "append-entries", "r3"))
+    c = cluster(4, protocol=RaftVariant)
+    for label in "abc":
+        c.submit(label)
+        c.run_for("20s")
+    findings = [finding for check in c.result().checks for finding in check.findings]
+    assert {(it.node, it.category) for it in findings} == {("r3", Failure.LAGGARD)}
