@@ -6,7 +6,8 @@
   (``participation``) within bounds that derive from the model (``progress_bound``).
   Opaque protocols have a model of their own (``stability``) and bound (``opaque_progress``).
 - Conformance: timers follow the rules (``timer_rules``, ``round_rules``), and every view change has
-  a valid cause (``view_changes``, ``view_causes``, ``round_changes``).
+  a valid cause (``view_changes``, ``view_causes``, ``round_changes``). A variant's own
+  ``handle`` passes on the messages that the protocol needs (``overrides``).
 - Diagnosis (``diagnosis``, ``causes``) explains a stall or an outage, and never decides a verdict.
   For an opaque protocol it gives ``facts`` in place of a cause.
 
