@@ -2,14 +2,14 @@
 
 The invariants (``rules.Invariants``) read a replica's state. They assume that it holds what has
 arrived, and that what it records as sent has left. The shipped ``handle`` ensures both, and these
-rules do so for an override. A validator incurs a *debt* for a type of message if
+rules do so for an override. A validator has an *omission* in a type of message if
 
 - it discards an honest node's message for its next step, or
 - its replica signs a message, and ``handle`` doesn't send it with a valid signature.
 
-Duplicates and stale, early or forged messages create no debt. The protocols tolerate loss and
-delay, so any later message of that type that gets through settles it. An old debt at the end of the
-run is a violation, even if resends, view changes or other validators have made up for it.
+Duplicates and stale, early or forged messages are no omissions. The protocols tolerate loss and
+delay, so any later message of that type that gets through clears one. An old omission at the end of
+the run is a violation, even if resends, view changes or other validators have made up for it.
 
 Clients' requests are left out, because a variant may have its own rules for admitting them.
 """
@@ -47,19 +47,23 @@ class Overrides(Rules):
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
-        self._debts: dict[tuple[str, str, str], Finding] = {}
-        """The open debts, by validator, duty and type of message."""
+        self._omissions: dict[tuple[str, str, str], Finding] = {}
+        """The open omissions, by validator, duty and type of message."""
         self._passed: Final[dict[tuple[str, str, str], tuple[int, ...]]] = defaultdict(tuple)
         """The highest ``_place`` of a message that got through, under the same keys."""
         self._last_us: Final[dict[str, int]] = {}
-        """When each validator last had an event, and so a chance to settle its debts."""
+        """When each validator last had an event, and so a chance to clear its omissions."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(VariantHandled, self._on_handled)
 
     def at_end(self, end: RunEnd) -> list[Finding]:
         grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
-        return [it for it in self._debts.values() if it.at_us + grace_us < self._last_us[it.node]]
+        return [
+            finding
+            for finding in self._omissions.values()
+            if finding.at_us + grace_us < self._last_us[finding.node]
+        ]
 
     def _on_handled(self, record: VariantHandled) -> None:
         node, event = record.node, record.event
@@ -69,34 +73,38 @@ class Overrides(Rules):
         core = self._context.node_of(node).replica.core  # type: ignore[attr-defined]
         if isinstance(event, Receive) and event.message.sender != node and not record.shipped:
             if record.effects:  # the override has its own code for this message
-                self._settle(node, TAKE, event.message)
+                self._note_passed(node, TAKE, event.message)
             elif self._is_genuine(core, event.message) and self._is_due(core, event.message):
-                self._owe(record, TAKE, event.message)
+                self._note_omitted(record, TAKE, event.message)
         for step in record.shipped:
             if isinstance(step, Receive):
-                self._settle(node, TAKE, step.message)
+                self._note_passed(node, TAKE, step.message)
             elif isinstance(step, Send | Broadcast) and step.message.sender == node:
-                self._owe(record, SEND, step.message)
+                self._note_omitted(record, SEND, step.message)
         for sent in record.effects:
             if not isinstance(sent, Send | Broadcast) or sent.message.sender != node:
                 continue
             # The shipped replica may itself send a message unsigned, or under an earlier key.
             if sent in record.shipped or (sent.to and self._is_genuine(core, sent.message)):
-                self._settle(node, SEND, sent.message)
-        # A crash loses what was put aside, and a validator that may not vote owes nothing.
+                self._note_passed(node, SEND, sent.message)
+        # A crash loses what was put aside, and a validator that may not vote has no duties.
         if isinstance(event, Boot) or core.halted or not signs(core):
-            self._debts = {key: debt for key, debt in self._debts.items() if debt.node != node}
+            self._omissions = {
+                key: finding for key, finding in self._omissions.items() if finding.node != node
+            }
 
-    def _owe(self, record: VariantHandled, duty: str, message: Message) -> None:
+    def _note_omitted(self, record: VariantHandled, duty: str, message: Message) -> None:
         node, key = record.node, (record.node, duty, message.TYPE)
         if _place(message) > self._passed[key]:  # else it may be a duplicate
             what, height = duty.format(one(message.TYPE)), self._cluster.validators[node].height
-            self._debts.setdefault(key, Finding(record.at_us, node, height, what, Failure.LAPSE))
+            self._omissions.setdefault(
+                key, Finding(record.at_us, node, height, what, Failure.LAPSE)
+            )
 
-    def _settle(self, node: str, duty: str, message: Message) -> None:
+    def _note_passed(self, node: str, duty: str, message: Message) -> None:
         key = node, duty, message.TYPE
         self._passed[key] = max(self._passed[key], _place(message))
-        self._debts.pop(key, None)
+        self._omissions.pop(key, None)
 
     def _is_genuine(self, core: Core, message: Message) -> bool:
         """Whether an honest member has signed ``message`` in the replica's epoch."""
