@@ -1,7 +1,9 @@
 """Rules and value types for ``effects.Claim``, by which a protocol states its own invariants.
 
-docs/reference/checks-and-claims.md has the rules, and the usual lemmas of a BFT protocol, in which
-H is the height and R the round. Adapt the lemmas as follows:
+docs/reference/checks-and-claims.md has the usual lemmas of a BFT protocol, in which H is the height
+and R the round, and shows the rest of this docstring.
+
+Adapt the lemmas to your protocol as follows:
 
 - If rounds don't restart at each height, omit H from the values. If each round also has only one
   slot, omit H from the keys too.
@@ -27,19 +29,6 @@ These habits avoid false alarms:
   node's blocks.
 - Avoid ``grows`` with the scope ``cluster``, unless only one node claims the key: a slow node may
   correctly claim a smaller value than a fast one.
-
-A listed voter counts if its vote matches, or if it is Byzantine and so could have signed anything.
-Omit ``by`` if the voters are unknown, as with a threshold signature. Weighted votes, and thresholds
-other than a quorum, are not supported. A vote still counts after its node has lost its disk. Claims
-outlast a change of the validator set, and a quorum of any set so far backs a claim.
-
-``same`` and ``backed`` accept values of any types. Under the other rules, values without an order,
-such as a number and a string, end the run with exit code 70. ``false`` and ``true`` count as 0 and
-1. Strings and bytes compare by code point, so "10" is below "9", and ``[1] < [1, 9] < [2]``.
-Dataclasses, structs, named tuples and enums compare by content, as block ids do. Objects of
-different classes are never equal, except that a named tuple may equal a tuple, and an ``IntEnum``
-an int. In an external protocol, a key has up to 256 characters, and a value up to 4,096 bytes of
-JSON.
 """
 
 from __future__ import annotations
@@ -54,17 +43,48 @@ from consensus.errors import InvalidClaim
 Rule = Literal["same", "grows", "at-least", "at-most", "backed", "covers"]
 """The comparison that a claimed value must pass against the value stored for its key.
 
-``same`` forbids another value and ``grows`` a smaller one; both then store the new value.
-``at-least`` forbids a smaller value and ``at-most`` a larger one; they store nothing.
-``backed`` requires that a quorum has claimed this value for the key, and ``covers`` that a quorum
-has claimed at most this value; they store nothing either.
+- ``same``: The default. Forbids another value, and remembers the claim. Use it for one vote per
+  term, or one proposal per ballot and slot.
+- ``grows``: Forbids a smaller value, and remembers the claim. Use it for the term, the promised
+  ballot or the acknowledged index.
+- ``at-least``: Forbids a smaller value, and remembers nothing. Use it at boot: the restored term or
+  ballot is not below one that the node has announced.
+- ``at-most``: Forbids a larger value, and remembers nothing. For example, a leader counts only
+  entries that its follower has acknowledged.
+- ``backed``: Forbids a value that no quorum has claimed, and remembers nothing. It states that a
+  certificate is real.
+- ``covers``: Forbids a value V unless a quorum has claimed values of at most V, and remembers
+  nothing. For example, a proposal builds on round V, so a quorum must have reported no prepared
+  block from a later round.
 """
 Scope = Literal["node", "cluster"]
 """Whether a claim's key is private to each node, or shared by all nodes."""
 Value: TypeAlias = "int | float | str | bytes | tuple[Value, ...] | Typed | None"
+"""``same`` and ``backed`` accept values of any types. Under the other rules, values without an
+order, such as a number and a string, end the run with exit code 70. In an external protocol, a key
+has up to 256 characters, and a value up to 4,096 bytes of JSON.
+
+- ``null``, or None, is below every other value.
+- Numbers compare by size; ``false`` and ``true`` count as 0 and 1.
+- Strings and bytes compare by code point, so ``"10"`` is below ``"9"``.
+- Lists and tuples compare element by element: ``[1] < [1, 9] < [2]``.
+- Dataclasses, structs, named tuples and enums compare by content, as block ids do. Objects of
+  different classes are never equal, except that a named tuple may equal a tuple, and an ``IntEnum``
+  an int.
+"""
 
 RULES: Final = get_args(Rule)
 QUORUM_RULES: Final = ("backed", "covers")
+"""For ``backed`` and ``covers``, a node *votes* by making a ``same`` or ``grows`` claim with the
+scope ``node``. Only its first vote for each key counts. ``by`` lists the supposed voters, as in
+``self.claim("vote/4", "b4", "backed", by=("n1", "n2", "n4"))``. A listed voter counts if its vote
+matches, or if it is Byzantine and so could have signed anything. Omit ``by`` if the voters are
+unknown, as with a threshold signature; any quorum will then do.
+
+Weighted votes, and thresholds other than a quorum, are not supported. A vote still counts after its
+node has lost its disk. Claims outlast a change of the validator set, and a quorum of any set so far
+backs a claim.
+"""
 SCOPES: Final = get_args(Scope)
 MAX_DEPTH: Final = 8
 """The deepest nesting of lists in a value."""

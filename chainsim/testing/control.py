@@ -354,7 +354,8 @@ class Cluster(MessageRules):
 
     @property
     def scenario(self) -> Scenario:
-        """A scenario that reproduces all operations, ends now, and expects ``unmet_limits``."""
+        """A scenario that reproduces all operations and ends now. It also expects the limits that
+        failed in the last ``check``."""
         scenario = self._recording.up_to(self.now_us)
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
         expect = replace(scenario.expect, metric=tuple(limits))

@@ -64,11 +64,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     epoch or view, set to the current value; by default neither. For bogus-state and false-proofs:
     shape, which sends malformed answers instead of false ones. For wrong-field: type.field=value,
     like "commit.epoch=next" or "view-change.checkpoints.sequence=older"; by default a random field.
-    Values are next, previous, far, reversed, repeated, empty, another (from a peer's latest
-    message) and older (from the validator's own). For alter-messages: replay, echo, or
-    field=value for a mutable field, like "round=far"; by default random ones. Values are next,
-    previous, far, min, max, shorter, repeated, empty and another; for a certificate also
-    own-repeated, own-alone, own-added, own-first, below-quorum, reversed, borrowed and mixed."""
+    For alter-messages: replay, echo, or field=value for a mutable field, like "round=far"; by
+    default random ones. docs/fields/faults.md lists the values of both."""
 
     view: Whole | None = None
     """Only messages that name this view."""

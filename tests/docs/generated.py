@@ -30,6 +30,8 @@ from scenarios.workload.market.features import FEATURES
 from tests.docs import (
     api_reference,
     byzantine,
+    change_values,
+    check_reference,
     code_examples,
     command_reference,
     consensus,
@@ -322,6 +324,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "bench-rows": bench_rows,
     "properties": properties,
     "stalls": lambda: members("category", Failure),
+    **check_reference.GENERATED,
+    **change_values.GENERATED,
     "proofs": proofs,
     "proven-byzantine": lambda: table(("behaviour", "proven against it"), byzantine.proven()),
 }

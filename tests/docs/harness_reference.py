@@ -9,6 +9,7 @@ from functools import cached_property
 
 from chainsim import Node, testing
 from chainsim.checks import CHECKS
+from chainsim.protocols.protocol_run import run
 from chainsim.testing import control
 from chainsim.testing.party import SimulatedParty
 from chainsim.testing.readings import Readings
@@ -18,6 +19,7 @@ from consensus.pbft.replica import Replica
 from consensus.protocol import ConsensusProtocol
 from scenarios.syntax.descriptions import as_text
 from tests.docs.fields import meaning, table
+from tests.docs.listed_terms import prose
 
 
 def _public_names(cls: type) -> list[str]:
@@ -121,4 +123,5 @@ TABLES: dict[str, Callable[[], str]] = {
     "replica-hooks": lambda: _members("hook", Replica, HOOKS),
     "declaration-fields": declaration,
     "opaque-checks": opaque_checks,
+    "counterexample-commands": lambda: prose(run.__doc__, start="The commands for runs"),
 }

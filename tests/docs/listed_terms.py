@@ -33,6 +33,17 @@ def term_table(heading: str, docstring: str | None, required: Iterable[str]) -> 
     return table((heading, "meaning"), terms(docstring, required))
 
 
+def prose(docstring: str | None, start: str = "") -> str:
+    """The paragraphs and lists of a docstring as Markdown, from the words ``start`` on."""
+    text = inspect.cleandoc(docstring or "")
+    assert start in text, f"the docstring must contain {start!r}"
+    blocks = []
+    for paragraph in text[text.index(start) :].split("\n\n"):
+        items = re.split(r"\n(?=- )", paragraph)
+        blocks.append("".join(f"{as_text(item)}\n" for item in items))
+    return "\n".join(blocks)
+
+
 def key_table(heading: str, function: Callable[..., object]) -> str:
     """The list in a function's docstring, which must have each key that the function writes."""
     keys = []

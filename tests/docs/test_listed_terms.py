@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.docs.listed_terms import key_table, terms
+from tests.docs.listed_terms import key_table, prose, terms
 
 LISTED = """The figures of a block.
 
@@ -20,6 +20,15 @@ def test_an_item_may_have_several_names_and_lines() -> None:
     assert terms(LISTED, ["view", "hash"]) == [
         ("`height`, `view`", "two numbers: the first counts blocks."),
         ("`hash`", "a digest."),
+    ]
+
+
+def test_prose_has_one_line_for_each_item_and_paragraph_from_its_start() -> None:
+    assert prose(LISTED, start="- ``height``").splitlines() == [
+        "- `height`, `view`: two numbers: the first counts blocks.",
+        "- `hash`: a digest.",
+        "",
+        "A closing remark.",
     ]
 
 

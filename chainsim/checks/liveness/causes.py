@@ -70,7 +70,27 @@ class Wait(NamedTuple):
 
 
 class Cause(NamedTuple):
-    """The cause of a stall: its name, an explanation, and the related setting and faults."""
+    """The cause of a stall: its name, an explanation, and the related setting and faults.
+
+    - ``validators-down``: Stopped validators, or those with wrong clocks, leave no quorum.
+    - ``partition``: Validators that are cut off leave no quorum.
+    - ``diverged``: Validators that miscalculated leave no quorum.
+    - ``failed-leader``: The leader is stopped, cut off or unable to vote, and has not been
+      replaced.
+    - ``byzantine``: Byzantine validators lead, censor or leave no quorum.
+    - ``client-cut-off``: A fault impairs the client, its links or its entry nodes.
+    - ``slow-transfer``: The quorum needs a validator whose state transfer is still running.
+    - ``transfer-restarts``: A lagging validator's state transfer has restarted.
+    - ``grown-timer``: Earlier failures had doubled the time-out.
+    - ``timeout-below-round-trip``: A round trip between validators outlasts the time-out.
+    - ``slow-disk``: A round trip with two writes to disk outlasts the time-out.
+    - ``overload``: A CPU, link or disk delays work.
+    - ``block-limit``: Blocks are full, or a proposer has no time for even one transaction.
+    - ``block-interval``: The block interval explains the wait.
+    - ``fault``: Enough validators run, but faults impair every quorum.
+    - ``loss``: Links lose more messages than the progress bound allows for.
+    - ``unknown``: The trace establishes no cause.
+    """
 
     name: str
     clause: str

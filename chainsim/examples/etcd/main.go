@@ -5,7 +5,8 @@
 // One timer covers all ticks until raft next acts. If it is overdue, the node was paused, and keeps
 // one tick. A pause that ends before the timer is due goes unnoticed, so its ticks count.
 //
-// `make acceptance AREA=etcd` sweeps the adapter with and without its deliberate bug.
+// `make acceptance AREA=etcd` sweeps the adapter with and without its deliberate bug, which the
+// option -send-before-sync enables.
 package main
 
 import (

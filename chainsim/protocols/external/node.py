@@ -34,7 +34,7 @@ class Node:
     """
 
     fault_model: ClassVar[Literal["crash", "byzantine"]]
-    """Required. With ``"byzantine"``, sweeps also let validators lie."""
+    """Required. With ``"byzantine"``, sweeps also draw Byzantine validators."""
     signers: ClassVar[Sequence[str | int]]
     """The names of the message fields that hold the ids of signers, such as ``("voter",)``.
     A Byzantine protocol must declare them, as ``()`` if it never forwards a vote.
@@ -80,7 +80,7 @@ class Node:
         """Propose, forward or drop a token. Requests that stay undecided are submitted again."""
 
     def on_message(self, sender: str, message: Any) -> None:
-        """Handle a message. It really comes from ``sender``, who may be lying."""
+        """Handle a message. It really comes from ``sender``, who may be Byzantine."""
         raise NotImplementedError("a message arrived; define on_message(self, sender, message)")
 
     def on_timer(self, name: str) -> None:
@@ -248,14 +248,14 @@ class Node:
         self._chainsim.claim(key, value, rule, scope, by, wait=wait)
 
     def set_leader(self, term: int, leader: str | None) -> None:
-        """Report the leader of a term, or None if it is unknown. No term may have two leaders.
+        """Report the leader of a term, or None if it is unknown. No term may have two leaders,
+        even at different heights. Without this call, findings about stalls and forks mention no
+        leaders or elections.
 
         A node that never calls this gets a token for every request. After a call, it gets tokens
         only while it leads, or for overdue requests. Sweeps aim faults at leaders.
 
-        A term must have the same leader at all heights. Without this call, findings about stalls
-        and forks mention no leaders or elections. In full runs, an attacker invents tokens only
-        while it is named as the leader.
+        In full runs, an attacker invents tokens only while it is named as the leader.
         """
         self._chainsim.set_leader(wire.Leader(term, leader))
 

@@ -1,8 +1,9 @@
 """Runs a scenario that has a ``[schedule]``.
 
 Disks, tokens, links, forged messages and the limits of a node follow the same rules as in a full
-run, except that the sizes of small messages are estimated. The commands for runs accept such a
-scenario, with these differences:
+run, except that the sizes of small messages are estimated.
+
+The commands for runs accept a scenario with a ``[schedule]``, with these differences:
 
 - ``replay --timeline`` prints the account. With a filter or ``--all`` it lists events, as for any
   other run, and so does ``report --format perfetto``.

@@ -1,8 +1,7 @@
 """The choices of ``alter-messages``: which fields and certificates change, how, and for whom.
 
-Without ``receivers``, the attacker's messages to itself change too, so that it votes for its own
-false proposal. Without ``changes``, it draws changes and receivers at random, and also withholds
-messages and proposes rival batches. Each change is a note in the timeline.
+Without ``changes``, the attacker draws changes and receivers at random, and also withholds messages
+and proposes rival batches. Each change is a note in the timeline.
 """
 
 from __future__ import annotations
@@ -22,7 +21,26 @@ OPERATIONS: Final[dict[type, tuple[str, ...]]] = {
     int: ("next", "previous", "far", ANOTHER),
     list: ("shorter", "repeated", "empty", ANOTHER),
 }
-"""The changes that suit a type of JSON value; any other value can only become ``another``."""
+"""A change is ``replay``, ``echo``, or ``NAME=value`` for a mutable field, as in ``round=next``.
+The fault's ``receivers`` get the altered messages. Without ``receivers``, the attacker's messages
+to itself change too, so that it votes for its own false proposal. ``types = ["packet:KIND"]`` and
+``view`` limit the fault to some messages. A number stays within its declared ``ranges``.
+
+- ``next``, ``previous``: A number that is one more or less. Without a declared range, it falls
+  below 0 only as far as a validator has sent it.
+- ``min``, ``max``: An end of the field's declared range. Without one, it is -1 or 2^31 - 1, and is
+  never drawn at random.
+- ``far``: A number about 1,000 more. If it is a round and leaders rotate, the attacker leads that
+  round.
+- ``shorter``: A list without its last item.
+- ``repeated``: A list with its first item in all places.
+- ``empty``: An empty list.
+- ``another``: A recent value of a field of that name, from any validator; for a Boolean, the
+  opposite. This is the only change that suits a value of any type.
+- ``replay``: One of the attacker's last 64 messages is sent as well, whoever it was for.
+- ``echo``: For each message that it receives, the attacker sends its own last one of that ``kind``
+  with the peer's values.
+"""
 ENDS: Final = ("min", "max")
 """Further changes of a number. They are drawn only for a field whose range is declared."""
 FAR: Final = 1000

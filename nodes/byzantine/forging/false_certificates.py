@@ -26,7 +26,21 @@ BUILDS: Final = (
     "borrowed",
     "mixed",
 )
-"""The ways to build a certificate; nodes/byzantine/README.md describes them."""
+"""The attacker also rebuilds the certificates in a mutable field, at any depth, and finds them by
+the declared ``signers``. Its *own vote* is a copy of any vote in the certificate, under its own
+name and with the other ``changes`` applied: ``["value=another", "commits=own-repeated"]`` supports
+another value. Each certificate in the field becomes:
+
+- ``own-repeated``: Its own vote, as often as a quorum needs.
+- ``own-alone``: Its own vote, once.
+- ``own-added``, ``own-first``: True votes, with its own vote as the last or the first one.
+- ``below-quorum``: One vote fewer than a quorum.
+- ``reversed``: The same votes in reverse order.
+- ``borrowed``: A recent true certificate with the same fields, such as one of another round or
+  phase.
+- ``mixed``: The certificate's first vote, and the others from a borrowed one; all of them are
+  borrowed if the signers share one statement.
+"""
 RECENT_CERTIFICATES: Final = 6
 """The number of distinct certificates that are remembered for each shape."""
 RECENT_SIGNATURES: Final = 4096

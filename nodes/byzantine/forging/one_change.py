@@ -36,7 +36,21 @@ VALUES: Final[dict[type[inspect.Type], tuple[str, ...]]] = {
     inspect.UnionType: ("empty", ANOTHER, OLDER),
     inspect.StructType: (ANOTHER, OLDER),
 }
-"""Names of the replacement values for each field type; see ``_replacement``."""
+"""A change is written ``type.field=value``, as in ``commit.epoch=next``. It may name any field of
+any message, inside lists, certificates and batches too. A re-signed copy with that one change
+precedes each real message. The values that a field can take depend on its type:
+
+- ``next``: A number becomes one more, a Boolean its opposite, a name that of the next validator,
+  and bytes an unknown digest. A list has its last item twice.
+- ``previous``: A number becomes one less, and a list loses its last item.
+- ``far``: A number grows by the number of validators, so that a view keeps its primary. A time
+  moves beyond the bound on clock drift.
+- ``reversed``: A list is in the other order.
+- ``repeated``: A list has its first item in all places.
+- ``empty``: A number becomes 0, and any other value empty or absent.
+- ``another``: The value in the latest such message of another validator.
+- ``older``: The value in an earlier such message of the attacker.
+"""
 
 
 @cache
