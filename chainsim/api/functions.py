@@ -61,6 +61,7 @@ def vary(
 ) -> Variation:
     """Runs each combination of ``values``, such as ``{"network.loss": [0, 0.05]}``, like
     ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing.
+    As with ``--strict``, the result fails if any run does.
 
     Ranges such as ``{"faults[0].node": "every:party", "faults[0].at": "every:2h"}`` make a stress
     test. Its runs are ranked, by the figure ``rank`` if that is given. After Ctrl-C, the attribute
@@ -139,8 +140,10 @@ def attack(
     """Shows what the validators ``who`` could do together, like ``chainsim attack``. They are ids,
     or selectors such as ``role:exchange``. The sheet and the demonstrations are saved in ``out``.
 
-    The result has ``answers``, ``findings``, ``verdict``, ``notes``, ``page`` and ``exit_code``.
-    For example, ``answers["halt"]`` is ``"yes"`` if the group halted the ledger in a run.
+    The result has ``answers``, ``findings``, ``verdict``, ``notes``, ``page`` and the
+    ``exit_code`` of ``--strict``. For example, ``answers["halt"]`` is ``"yes"`` if the group halted
+    the ledger in a run.
+
     Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
     ``needs``, ``answer``, ``means`` and a ``demonstration``. ``findings.evidence`` has the
     transactions that showed each power of the members' keys.

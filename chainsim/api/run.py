@@ -80,11 +80,11 @@ def run(
     rate: float | str | None = None,
     duration: str | timedelta | None = None,
 ) -> Run:
-    """Runs a scenario like ``chainsim run``; the first arguments are those of ``load``.
+    """Runs a scenario like ``chainsim run``, and returns a ``Run``.
 
-    With ``out``, the run folder is saved in that directory, with a trace of the detail ``trace``.
-    ``rate`` and ``duration`` set the steady load, like ``--rate`` and ``--duration``. Without
-    a scenario, it runs ``sandbox``.
+    The first arguments are those of ``load``. With ``out``, the run folder is saved in that
+    directory, with a trace of the detail ``trace``. ``rate`` and ``duration`` set the steady load,
+    like ``--rate`` and ``--duration``. Without a scenario, it runs ``sandbox``.
     """
     if trace not in get_args(Level):
         raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
@@ -132,8 +132,8 @@ def _run(
 
 @explains_mistakes
 def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
-    """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
-    name or ``@last``."""
+    """Returns a stored ``Run`` without running anything. ``run`` is its folder, a prefix of its
+    name in ``runs/``, or ``@last``."""
     from chainsim.report.replay.observed import read_summary
 
     folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))

@@ -129,7 +129,7 @@ sent.
 - ``code``: The receipt's code or, without a result, the ``reason`` of the trace record ``refused``.
 - ``planned_us``, ``due_us``: Both hold the planned time. A request that no scenario plans has only
   ``due_us``.
-- ``start_us``: The start of its wait.
+- ``start_us``: The start of its wait: the planned time, or later for a verb without ``at``.
 - ``sent_us``, ``executed_us``, ``final_us``: When it was first sent, was first executed by a
   validator, and had f+1 equal replies (or ``clients.replies``).
 - ``wait_us``: The time from ``start_us`` to the result, the refusal or the end of the run. The next

@@ -3,12 +3,12 @@
 A terminal gets one table of the main figures. In the full output, columns that don't fit go into
 further tables, which repeat the setting columns.
 
-A column that is not listed here shows the figure with that label. With ``--seeds``, amounts of
-money are those of the worst seed, and the other columns show the median.
+A column that is not listed here shows the figure with that label.
 
 - ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
   for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
-- ``failed``, ``late``, ``open``: The value and, in brackets, the number of such settlements.
+- ``failed``, ``late``, ``open``: The value and, in brackets, the number of such settlements. With
+  ``--seeds``, columns of money show the worst seed, and other figures the median.
 - ``value held up``: With ``expect.beside``, the figure ``value_held_up``, and how long that value
   waited.
 - ``served``, ``keeps up``: The rate served and the verdict of a steady load: that of a varied

@@ -36,7 +36,8 @@ class ExitCode(IntEnum):
     a full disk, except for reports, exports and deployed networks; or a search such as ``explore``
     that lost its worker processes or its cluster's scheduler."""
     INTERRUPTED = 130
-    """Ctrl-C. What was done so far is kept, but a run that had not begun leaves no folder."""
+    """Ctrl-C, or quitting the dashboard before the run's end. What was done so far is kept, but a
+    run that had not begun leaves no folder."""
 
 
 class Refused(Exception):

@@ -33,6 +33,7 @@ from nodes.ledger.values.records import (
 )
 
 A = TypeVar("A")
+"""The type in which an output gives amounts."""
 ExcessReason = Literal[
     "opening-balances", "lowered-limit", "seizure", "buy-back", "redemption", "incomplete-sale"
 ]
@@ -56,7 +57,7 @@ TRACED_TYPES: Final = ("SERIES_DEFINE", *_REASONS)
 
 
 class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
-    """One limit of a series with its use. ``A`` is the type in which an output gives amounts."""
+    """One limit of a series with its use."""
 
     series: str
     """The series' id."""

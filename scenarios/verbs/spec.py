@@ -160,7 +160,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     by: _Party | None = None
     """The authority, custodian or validator that acts. Left out: the first that may. For licences
     and registrations, that is the licensor. For ``admit`` and ``expel``, it is the first other
-    validator; if that is cut off, repeat the verb with another ``by``."""
+    validator; if that is cut off, repeat the verb with another ``by``. In a ``move``, it is the
+    licensor, who then orders the transfers; left out, the customers send them."""
     as_: str | None = None
     """The role of a new party (left out: ``investor``), or a licence: ``noc`` or ``full``."""
     country: Country | None = None

@@ -1,4 +1,7 @@
-"""The network panel: link matrix, partitions and message losses."""
+"""The network panel: link matrix, partitions and message losses.
+
+In the matrix, a link is open (·), cut (✗) or impaired (~).
+"""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ _Key = TypeVar("_Key", int, Undirected)
 
 
 class Reach(msgspec.Struct, frozen=True, kw_only=True):
-    """The extent of some seeds' runs of the protocol alone, and the lines that all runs left."""
+    """How far the runs of the protocol alone got, and the lines of code that no run executed."""
 
     runs_by_size: dict[int, int] = {}
     """The number of runs for each number of validators."""

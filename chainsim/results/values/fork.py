@@ -55,7 +55,7 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
     greatest that all reached. Amounts, codes and counts are in the order of ``branches``."""
 
     branches: tuple[str, ...]
-    """The names of all branches or, while several are held, of those."""
+    """The names of the compared branches. Abandoned ones are left out if at least two remain."""
     height: int
     """The greatest height that all these branches reached."""
     balances: tuple[DisputedBalance, ...]

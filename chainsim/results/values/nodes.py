@@ -155,8 +155,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The members of a coalition that refused to sign a member's removal in this period. The line
-    of the removal itself has them only if it failed for lack of signatures."""
+    """The members of a coalition that refused to sign a member's removal in this period. The
+    entry of the removal itself has them only if it failed for lack of signatures."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if no period of the fault met a request or an outage, or made a validator stop voting. A
     client's attack, or a change of seats or keys, is a request itself. Unset up to release

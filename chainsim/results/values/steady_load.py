@@ -60,7 +60,8 @@ class Backlog(msgspec.Struct, frozen=True, kw_only=True):
 
 class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of one workload with a rate. Its counts and rates are of *arrivals*: requests,
-    transfers or trades. The result of a trade is that of its last transaction."""
+    transfers or trades. The result of a trade is that of its last transaction. Each period of
+    opening hours is judged by itself."""
 
     workload: int
     """The workload's index in the scenario."""
@@ -99,9 +100,9 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, the
     clients' windows (``request_window``) or waits for ``earlier-steps``."""
     bottleneck: Bottleneck | None = None
-    """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured. Real
-    runs, interrupted runs and replays have none, so the summary may name just "the network" as
-    their limit."""
+    """The bottleneck in the second half of ``behind_us``; None if faults explain the backlog, or if
+    it could not be measured. Real runs, interrupted runs and replays have none, so the summary may
+    name just "the network" as their limit."""
     needs_us: int | None = None
     """If the load was too short to tell: a length that may suffice."""
     kept_up_us: int | None = None

@@ -107,7 +107,7 @@ class Final(Record, frozen=True, tag="final"):
     number: int
     code: str
     latency_us: int
-    """The time since the request's ``Submitted`` record."""
+    """The time since the request's record ``submitted``."""
     result: bytes
     via: NodeId | msgspec.UnsetType = msgspec.UNSET
     """The entry node whose single reply the client has accepted, if it sends through one."""
@@ -205,13 +205,12 @@ class AccessChanged(Record, frozen=True, tag="access"):
 
 
 class Refused(Record, frozen=True, tag="refused"):
-    """A request of a client (``node``) will never get a result. ``reason`` is one of:
+    """A request of a client (``node``) will never get a result.
 
-    - queue-full: the client's queue had no space;
-    - window-passed: the ledger no longer stores the result;
-    - disk-lost: the client lost its record of the request, which may still have executed;
-    - abandoned: an operator gave up the request, which may still have executed;
-    - not-recorded: the request was executed, but the client's trace ends before a result.
+    The ``reason`` is ``queue-full`` (the client's queue had no space), ``window-passed`` (the
+    ledger no longer stores the result), ``disk-lost`` (the client lost its record of the request),
+    ``abandoned`` (an operator gave it up) or ``not-recorded`` (it was executed, but the client's
+    trace ends before a result). A lost or abandoned request may still have executed.
     """
 
     ticket: int

@@ -17,12 +17,13 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import Account, Party
 
 A = TypeVar("A")
+"""The type in which an output gives amounts."""
 MOVE_ORDER: Final = "move"
 """The order that the forced transfers of a move cite."""
 
 
 class Custody(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
-    """The investors' holdings at one firm. ``A`` is the type in which an output gives amounts."""
+    """The investors' holdings at one firm."""
 
     custodian: str
     """The firm's id."""

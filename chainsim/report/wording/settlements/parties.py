@@ -1,4 +1,7 @@
-"""Each party's failed and late receipts and its extra liquidity, in a table for each asset."""
+"""Each party's failed and late receipts and its extra liquidity, in a table for each asset.
+
+With ``expect.beside``, the tables count only what the faults added.
+"""
 
 from __future__ import annotations
 

@@ -314,7 +314,7 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     day_us: int = 0
     """The length of a business day."""
     waiting: int = 0
-    """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
+    """Payments that are neither settled nor overdue at the end; the figure leaves them out."""
     missed_close: MissedClose | msgspec.UnsetType = msgspec.UNSET
     """Set only with opening hours: ``count`` of the ``requested`` payments missed the close, and
     ``amounts`` has their value by currency. ``unsettled`` and ``unsettled_amounts`` cover those

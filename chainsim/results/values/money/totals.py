@@ -278,9 +278,9 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """For each currency, the 30 needs of liquidity that the faults raised most, and then the
     largest needs."""
     units: dict[str, str] = {}
-    """For each series in the lines: the currency of its face value, or a commodity's unit."""
+    """For each series in the totals: the currency of its face value, or a commodity's unit."""
     exchanges: dict[Part, int] = {}
-    """For each part, the trades of two currencies; each counts in the lines of both."""
+    """For each total, such as ``late``, the number of trades that count in two currencies."""
     missed_bids: int = 0
     """The number of planned winners that missed an auction, and of ``missed_orders``."""
     missed_orders: int | msgspec.UnsetType = msgspec.UNSET
