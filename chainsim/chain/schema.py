@@ -70,7 +70,8 @@ CREATE INDEX postings_by_account ON postings (account, asset);
 - ``transactions``: Each ordered transaction: its sender, number, type, body as JSON, and
   co-signers.
 - ``receipts``: Each receipt: its code, a detail in words, and further results such as a cut-off
-  price.
+  price. The code ``REPEAT`` marks a request that was sent again with its reference, and moved no
+  money.
 - ``postings``: Each change of a balance, with the receipt that made it.
 - ``balances``: Each holding at the end; an account that was emptied keeps rows of zero. Exports add
   the owner's ``country``, if it is known, and ``freeze``, the widest freeze on the holding:

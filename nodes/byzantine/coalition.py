@@ -10,9 +10,7 @@ view change is a race between an honest leader's proposal and the members' next 
 
 Up to f members can do neither. They delay a request until the member that leads is replaced.
 
-Members neither send nor sign the removal of a member. If the fault selects them only during the
-run, as ``primary`` does, they sign it, and then try to keep it out of blocks. Under all other
-behaviours, validators sign what the scenario asks them to.
+``ByzantineFault`` says how the members vote on the removal of one of them.
 """
 
 from __future__ import annotations

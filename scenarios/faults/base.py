@@ -240,7 +240,7 @@ def by_kind(*families: Iterable[type[Fault]]) -> dict[str, type[Fault]]:
 
 
 class NodeFault(Fault, frozen=True, kw_only=True):
-    """A fault that hits single nodes: ``node`` names one, ``nodes`` several."""
+    """A fault's timing and, if it hits single nodes, its target in ``node`` or ``nodes``."""
 
     node: Selector | None = None
     """The affected node: an id, a display name such as ``"Central Bank"``, a position (``v0`` for
@@ -249,7 +249,11 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     (validators). An id goes before any other meaning, and a name that two nodes share is refused.
     ``role:`` and ``random:`` pick only validators. ``owner:`` includes those that are added during
     the run, and a validator without an ``owner`` is its own. In ``link``, ``clog``, ``flapping``
-    and ``mangle``, the field means the node's links in both directions."""
+    and ``mangle``, the field means the node's links in both directions.
+
+    If a step admits a party, its id means the new node, and a fault that began earlier hits that
+    node when it starts. Only a fault that is over before the step's planned time hits the party's
+    client instead."""
     nodes: tuple[Selector, ...] = ()
     """The affected nodes; an alternative to ``node``."""
 

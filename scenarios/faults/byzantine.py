@@ -23,10 +23,15 @@ ONE_FIELD: Final = "wrong-field"
 
 
 class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
-    """Makes validators run a Byzantine ``behaviour``, each signing only with its own key.
+    """Makes validators run a Byzantine ``behaviour``, with no keys but their coalition's.
 
     Without timing fields, the behaviour lasts for the whole run and survives crashes. Each
     behaviour reads only some of the other fields; docs/fields/faults.md lists them.
+
+    Under ``veto``, ``spend-twice`` and ``fake-payment``, members neither send nor sign the removal
+    of a member. If the fault selects them only during the run, as ``primary`` does, they sign it,
+    and then try to keep it out of blocks. Under all other behaviours, they sign what the scenario
+    asks them to.
     """
 
     PHRASE = "{who} cheated"

@@ -88,7 +88,10 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     ``"5000"`` reads 3 as three bonds of 5,000 each. Prices and rates take ``"%"``, ``"fraction"``,
     ``"bp"``, ``"per 1000"`` or ``"per unit"``. Name a token here, in the cell or in a currency
     column, but not in a header or title. In a list of participants, the key is the column's header:
-    ``{ Reserves = "million" }``."""
+    ``{ Reserves = "million" }``. A shared sign, such as ``$`` or ``kr``, means the currency that
+    the file states, or else the scenario's only one with that sign. A title may say "in millions"
+    in an unknown language, so a file with a title but no scale gets a warning until this option is
+    set."""
     defaults: dict[str, str] = {}
     """The value of a field whose column is missing or empty, like ``{ custodian = "bank-a" }``."""
     names: dict[str, str] = {}

@@ -101,7 +101,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     restrict: str | None = None
     """The series whose limits on holders change. A limit that is left out stays, and ``"none"``
     lifts one. The verb needs rules version 10. In the dashboard and the test kit, it first upgrades
-    older rules, and warns if other rules change too. Example:
+    older rules, and warns if other rules change too. In the order of verbs, the series counts as a
+    party. A new ``hold_days`` binds only later purchases. Example:
     ``{ restrict = "BOND", max_abroad = "20%" }``"""
     onboard: Name | None = None
     """The id of the party to register. For an investor, the custodian in ``by`` does so, and opens
@@ -121,7 +122,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     move: str | None = None
     """The investor that goes to the custodian ``to``, or the bank or exchange whose customers all
     do. With ``by``, the licensor orders the transfers, so the customers send nothing, and may be
-    absent. Example: ``{ move = "east", to = "bank-a" }``"""
+    absent. A customer keeps its ``via``. One whose holdings are all frozen gets no new account; the
+    result is ``E_FROZEN``, also for later verbs that name that customer, until the move is
+    repeated. Example: ``{ move = "east", to = "bank-a" }``"""
     admit: Name | None = None
     """The party, observer or new name that becomes a validator, even without a licence. The
     licensor first registers a new name. Example: ``{ admit = "east", city = "dubai" }``"""

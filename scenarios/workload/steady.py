@@ -36,7 +36,8 @@ class Steady(Workload, frozen=True, kw_only=True):
     arrivals: Literal["even", "random"] | None = None
     """``"even"`` sends at equal intervals from ``start``. ``"random"`` sends equally many
     transactions at random times. Left out: even, with a warning if transactions would keep arriving
-    at the same point between two blocks."""
+    at the same point between two blocks. Use ``"random"`` to measure finality, because evenly
+    spaced requests can bias the result."""
     within_hours: bool | None = None
     """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
     ``stop`` are given, otherwise true. The load always pauses on weekends and holidays. ``dvp`` and

@@ -52,10 +52,10 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     them, and keep what verbs and scripts will take. Other workloads are not counted, and a trade
     that fails can make a later one fail. A trade expires after 24 hours. `stop` defaults to the end
     of the run. Several such workloads must follow each other in time.
-    """
 
-    # The draws ignore limits on holders, so the ledger refuses some. Those settlements are void,
-    # and fail no expectation.
+    The trades ignore limits on holders, so the ledger refuses some. Those settlements are void, and
+    fail no expectation.
+    """
 
     NEEDS_DAYS = False
     SKIPS = True

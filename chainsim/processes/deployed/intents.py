@@ -36,7 +36,11 @@ LEFT_OUT: Final = "recovery left it out"
 
 
 class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
-    """The outcome of one submitted transaction."""
+    """The outcome of one submitted transaction.
+
+    For a ``PAYMENT_QUEUE``, the code ``OK`` means queued, not paid. The result lacks the payment's
+    id and status, even with ``--receipt --json``. Plain ``--receipt`` and ``Party.receipt`` give
+    them."""
 
     number: int | None = None
     """The request number; None if nothing has been sent so far."""

@@ -218,8 +218,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     warnings: tuple[str, ...] = ()
     """Doubts about the scenario's data files, or about the steps of its schedule."""
     has_assets: bool = True
-    """False if the ledger can hold no money or securities; outputs then don't mention them. Its
-    ``checks`` include none of the kind ``money``."""
+    """False if the ledger can hold no money or securities; outputs then don't mention them. Such a
+    run skips the checks of the kind ``money``, including their audit of changes to the validator
+    set."""
     # Outputs read ``money``, which handles older runs.
     settlements: Settlements | None = None
     """The totals of the table of settlements. Fields that end in ``at_least`` mark lower bounds,
