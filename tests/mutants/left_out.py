@@ -36,10 +36,6 @@ _UNFORGIVING = (Timeouts, "request_timer_fired", "self._forgives(client, number)
 UNSEEN: Final = {
     "a piece of a state is asked of one member alone": "the reason is unknown",
     "each batch begins with the same client": "few seeds have the load for it",
-    "any executed block restarts all deadlines": (
-        "few seeds draw a censor and steady traffic; with `censor` as the only behaviour, the "
-        "ninth finds it"
-    ),
     "a STATUS with less progress than before is never answered": (
         "it starves only a validator that has lost its disk, to which no check owes progress"
     ),
@@ -189,6 +185,11 @@ _ROWS: Final[tuple[Row, ...]] = (
             _UNFORGIVING,
             (Requests, "on_request", _NEW, f"{_NEW}\n        core.request_waiting(request)"),
         ),
+    ),
+    (
+        "any executed request of a client restarts its deadline",
+        "liveness",
+        ((Timeouts, "executed", "if waiting == entry[0]:", "if False:"),),
     ),
 )
 

@@ -14,6 +14,7 @@ from chainsim.checks.liveness.causes import (
 from chainsim.checks.liveness.diagnosis import Diagnosis, OpaqueDiagnosis
 from chainsim.checks.liveness.lost_evidence import LostEvidence, LostRoundEvidence
 from chainsim.checks.liveness.overrides import Overrides
+from chainsim.checks.liveness.overtaken import OvertakenRequests
 from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
 from chainsim.checks.liveness.round_changes import RoundChanges
 from chainsim.checks.liveness.round_rules import RoundRules
@@ -45,7 +46,10 @@ VIEWS: Final = Profile(
 )
 ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
 PBFT: Final = Profile(
-    PbftBound, (*VIEWS.rules, Invariants, Overrides, WayBack, LostEvidence), ViewChanges, PbftCauses
+    PbftBound,
+    (*VIEWS.rules, Invariants, Overrides, WayBack, LostEvidence, OvertakenRequests),
+    ViewChanges,
+    PbftCauses,
 )
 QBFT: Final = Profile(
     RoundBound,
