@@ -5,9 +5,17 @@ Run them with ``python -m chainsim mutants --module tests.mutants.further``.
 
 from __future__ import annotations
 
+from consensus.pbft import new_view
 from tests.mutants import further_patches as patches
 from tests.mutants import left_out, single_checks
 from tests.mutants.edits import Row, table
+
+_NULL_LOSES = (
+    new_view,
+    "select",
+    "certificate.view > known[0]",
+    "(certificate.digest != NULL_DIGEST, certificate.view) > (known[1] != NULL_DIGEST, known[0])",
+)
 
 _ROWS: tuple[Row, ...] = (
     ("checkpoint digests not compared", "agreement", patches.any_checkpoint),
@@ -34,6 +42,7 @@ _ROWS: tuple[Row, ...] = (
         patches.stable_at_weak_and_believed,
     ),
     ("time-outs double once at most", "liveness", patches.doubled_once),
+    ("an older certificate beats one for a null batch", "agreement", (_NULL_LOSES,)),
 )
 
 FIRST = 101

@@ -26,10 +26,12 @@ from chainsim.explore.generate.strategies.guided import Corpus
 from chainsim.explore.generate.strategies.locks import Splitter, locks_kinds, run_to_split
 from chainsim.explore.generate.strategies.priorities import pct, pct_kinds
 from chainsim.explore.generate.strategies.schedules import schedule, schedule_kinds
+from chainsim.explore.generate.strategies.scripted import scripted_runs
 from chainsim.explore.generate.strategies.stale import Holder, run_to_hold, stale_kinds
 from chainsim.explore.generate.strategies.twin_rounds import twins
 from chainsim.explore.sweep.aimed_run import run_aimed
 from chainsim.explore.sweep.attack_run import run_attack
+from chainsim.explore.sweep.coverage import ATTACK
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
@@ -95,9 +97,24 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
             continue
         part = replace(part, strategies=(name,))
         outcome = part if outcome is None else _joined(outcome, part)
-        if not all(found.is_late for found in outcome.found):
+        if _has_failed(outcome):
             break
-    return outcome or _run_drawn(job, seed, scenario)
+    return _with_scripted_runs(job, seed, outcome or _run_drawn(job, seed, scenario))
+
+
+def _has_failed(outcome: Outcome) -> bool:
+    return not all(found.is_late for found in outcome.found)
+
+
+def _with_scripted_runs(job: Job, seed: int, outcome: Outcome) -> Outcome:
+    """Add the seed's scripted runs to its ``outcome``, until one fails. They come last, so that
+    they change nothing that the other runs find."""
+    acted = [name.removeprefix(ATTACK) for name in outcome.coverage if name.startswith(ATTACK)]
+    for scenario in scripted_runs(job.base, job.model, seed, acted):
+        if _has_failed(outcome):
+            break
+        outcome = _joined(outcome, in_sweep(_run_drawn(job, seed, scenario), seed, scenario))
+    return outcome
 
 
 def _run(job: Job, name: str, seed: int) -> Outcome:

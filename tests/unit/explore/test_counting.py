@@ -36,6 +36,7 @@ def scripted(monkeypatch):
 
     monkeypatch.setattr(strategies, "run_scenario", run)
     monkeypatch.setattr(strategies, "parts_of", lambda _job, seed: [("swarm", seed)])
+    monkeypatch.setattr(strategies, "scripted_runs", lambda *_: ())
     monkeypatch.setattr(wall_clock, "now_ns", lambda: len(runs) * 10**9)
     return found
 

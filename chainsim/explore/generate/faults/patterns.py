@@ -94,7 +94,7 @@ def draw_rounds(draw: Draw) -> list[Fault]:
     faults: list[Fault] = []
     length_us = draw.cast.timeout_us * stream.between(3, 8)
     if draw.later is not None and draw.cast.f and draw.later.chance(RIVALS_CHANCE):
-        return _rival_blocks(draw, 2 * length_us)
+        return rival_blocks(draw, 2 * length_us)
     few: tuple[str, ...] = ()
     for view in range(stream.between(*VIEWS)):
         lost: dict[str, Any] = {"view": view, "drop": True, "at": 1, "for_": length_us}
@@ -109,11 +109,14 @@ def draw_rounds(draw: Draw) -> list[Fault]:
     return faults
 
 
-def _rival_blocks(draw: Draw, length_us: int) -> list[Fault]:
+def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fault]:
     """Draw losses after which one view change must choose between two prepared blocks.
 
     A few validators prepare a block in view 0, and miss view 1. There the others prepare another,
     and perhaps some decide it. The leader of view 2 must then hear from both groups.
+
+    With ``gap``, only that slot is hit in view 0. All validators prepare the later ones, so view 1
+    fills the slot with a null batch, and one validator decides that.
     """
     stream, ids, votes = draw.stream, draw.cast.ids, draw.cast.protocol.agreement[1:]
 
@@ -127,9 +130,9 @@ def _rival_blocks(draw: Draw, length_us: int) -> list[Fault]:
         return []
     few = draw.ordered(stream.sample(without(ids[1]), stream.between(1, draw.cast.f)))
     unheard = draw.ordered(stream.sample(without(ids[2], *few), draw.cast.f))
-    deciding = unheard[: stream.below(2)]
+    deciding = unheard[: 1 if gap else stream.below(2)]
     return [
-        lose(0, type=votes[0], to=without(*few)),
+        lose(0, type=votes[0], sequence=gap, to=without(*few)),
         lose(1, from_=few),
         lose(1, to=few),
         lose(1, type=votes[-1], to=without(*deciding)),

@@ -1,0 +1,141 @@
+"""Short runs that some seeds of the default strategy add.
+
+Each scripts a situation that needs too many coincidences to arise from timed faults:
+
+- a view change in which a certificate for a null batch competes with an older one;
+- a leader that leaves out a client's oldest request, and serves its later ones;
+- an attack that only a leader can make, if the seed's timed run drew it in vain.
+
+The first two need PBFT's messages, and the third those of PBFT or QBFT. All use the smallest
+validator set and only a few plain requests, so that they add little to the cost of a sweep.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import CantDraw
+from chainsim.explore.generate.declared import admitted, swept
+from chainsim.explore.generate.environment import with_faults
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.patterns import rival_blocks
+from chainsim.explore.generate.faults.rotation import turn_of
+from chainsim.explore.generate.market.ledger import has_market
+from chainsim.explore.generate.model import FaultModel, cast_of
+from chainsim.explore.generate.plain import RECOVERY, plain_cluster
+from consensus.messages import CertifiedBatch, Checkpoint, Commit, NewView, Request
+from nodes.byzantine import traits_of
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Mangle
+from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario, declared
+from scenarios.support.rng import Stream
+from scenarios.values.units import HOUR_US
+from scenarios.workload.requests import Requests
+
+PERIOD: Final = 24
+"""One seed in this many has a competing null batch, and another one an overtaken request."""
+BURST: Final = 3
+"""The number of requests that are sent almost at once."""
+LATER_REQUESTS: Final = 13
+"""The requests that follow a withheld one, two in each time-out. They outlast the time that the
+check of overtaken requests allows."""
+LOSSES: Final = 12
+"""The time-outs for which messages are lost, which is longer than any of the scripts needs."""
+
+Script = Callable[[Draw, Scenario], Scenario]
+"""Adds requests and faults to a plain cluster."""
+
+
+def scripted_runs(
+    base: Scenario, model: FaultModel, seed: int, acted: Collection[str]
+) -> Iterator[Scenario]:
+    """Yield the seed's scripted runs. ``acted`` names the behaviours that attacked in its other
+    runs."""
+    if not declared(base).speaks_pbft_or_qbft or has_market(base):
+        return
+    model = admitted(model, swept(base, model))
+    for script in _scripts(base, model, seed, acted):
+        stream = Stream(seed, "explore/scripted")
+        smallest = replace(model, sizes=tuple(sorted(model.sizes)[:1]))
+        try:
+            cluster = plain_cluster(replace(base, faults=()), smallest, seed, stream, rates=(1,))
+        except CantDraw:
+            return
+        cast = cast_of(cluster)
+        if not cast.f:
+            return
+        cluster = replace(cluster, duration=RECOVERY * cast.timeout_us)
+        scenario = script(Draw(stream, cast, model), cluster)
+        if scenario.faults:  # otherwise the script doesn't fit the base
+            yield scenario
+
+
+def _scripts(
+    base: Scenario, model: FaultModel, seed: int, acted: Collection[str]
+) -> Iterator[Script]:
+    if NewView in declared(base).messages and "mangle" in drawn_kinds(model):
+        if seed % PERIOD == PERIOD // 4:
+            yield _competing_null_batch
+        if seed % PERIOD == PERIOD // 2:
+            yield _overtaken_request
+    turn = turn_of(base, model, seed)
+    if turn and turn.attack and turn.attack not in acted and traits_of(turn.attack).AS_PRIMARY:
+        yield partial(_attack_by_leader, turn.attack)
+
+
+def _competing_null_batch(draw: Draw, cluster: Scenario) -> Scenario:
+    """Give each request of a burst its own slot, and leave a gap before the last one."""
+    cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=1))
+    length_us = LOSSES * draw.cast.timeout_us
+    faults = rival_blocks(draw, length_us, gap=draw.stream.between(1, BURST - 1))
+    # These would settle the slot before the two certificates meet.
+    settling = (Checkpoint.TYPE, CertifiedBatch.TYPE)
+    faults.append(Mangle(type=settling, drop=True, at=1, for_=length_us))
+    return with_faults(_with_requests(draw, cluster, BURST, interval_us=1), faults)
+
+
+def _overtaken_request(draw: Draw, cluster: Scenario) -> Scenario:
+    """Keep one request from the first leader. Its peers can't tell that from censorship."""
+    number, length_us = draw.stream.between(1, 2), LOSSES * draw.cast.timeout_us
+    withheld = Mangle(
+        type=Request.TYPE, sequence=number, to=draw.cast.ids[:1], drop=True, at=1, for_=length_us
+    )
+    interval_us = max(1, cluster.consensus.request_timeout // 2)
+    busy = _with_requests(draw, cluster, number + LATER_REQUESTS, interval_us)
+    return with_faults(busy, [withheld])
+
+
+def _attack_by_leader(behaviour: str, draw: Draw, cluster: Scenario) -> Scenario:
+    """Let the attacker lead the first view in which it can act. The earlier views prepare their
+    blocks, but decide none."""
+    first_view = traits_of(behaviour).SAMPLING.first_view
+    length_us = LOSSES * draw.cast.timeout_us
+    faults: list[Fault] = [ByzantineFault(node=draw.cast.ids[first_view], behaviour=behaviour)]
+    if "mangle" in drawn_kinds(draw.model):
+        for view in range(first_view):
+            faults.append(Mangle(type=Commit.TYPE, view=view, drop=True, at=1, for_=length_us))
+    cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=BURST))
+    count = BURST
+    if draw.cast.protocol.rounds:  # the leader changes with each block, so each needs a full one
+        count *= 1 + len(draw.cast.ids)
+    return with_faults(_with_requests(draw, cluster, count, interval_us=1), faults)
+
+
+def _with_requests(draw: Draw, cluster: Scenario, count: int, interval_us: int) -> Scenario:
+    """Replace the workload with ``count`` evenly spaced requests of one client."""
+    sender = plan_of(cluster)[0].party
+    start_us = draw.cast.timeout_us // 8
+    requests = Requests(
+        rate=HOUR_US // interval_us,
+        start=start_us,
+        stop=start_us + count * interval_us,
+        senders=(sender,),
+    )
+    return replace(cluster, workload=(requests,))
