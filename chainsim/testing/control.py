@@ -260,10 +260,12 @@ class Cluster(MessageRules):
         for predicate in self._invariants:
             try:
                 self._check_invariant(predicate)
-            except BaseException:  # ``pytest.fail`` raises no ``Exception``
-                name, when = name_of(predicate), self._moment()
-                self.failed_invariants.append(name)
-                self._failures_of_invariants.append(f"{name} at {when}")
+            except BaseException as error:
+                # ``pytest.fail`` raises no ``Exception``. A ``KeyError`` is only a bug of the test.
+                if isinstance(error, CheckFailed) or not isinstance(error, Exception):
+                    name, when = name_of(predicate), self._moment()
+                    self.failed_invariants.append(name)
+                    self._failures_of_invariants.append(f"{name} at {when}")
                 raise
 
     def _check_invariant(self, predicate: Callable[[Cluster], object]) -> None:

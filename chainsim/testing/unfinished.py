@@ -31,7 +31,7 @@ def warn_if_unfinished(
     if left := list(_work_left(world)):
         text = (
             f"check() passes, but the run is not finished: {listed(left)}. Call settle() first, "
-            'or judge only safety with check("safety")'
+            'after healing any fault that stops it. Or judge only safety with check("safety")'
         )
         advise(Inconclusive(text))
         return

@@ -220,6 +220,14 @@ def test_a_saved_run_names_the_predicate_of_always_that_failed(cluster, tmp_path
     assert run.digest == c.digest
 
 
+def test_an_error_in_a_predicate_of_always_is_no_failed_invariant(cluster):
+    c = cluster()
+    c.always(lambda c: c.views["r1"] < 2)
+    with pytest.raises(KeyError):
+        c.crash("r1")
+    assert (c.failed_invariants, c.scenario.expect.failed_invariants) == ([], None)
+
+
 @pytest.mark.parametrize(("fault", "state"), [("crash", "down"), ("pause", "paused")])
 def test_a_stall_names_an_only_entry_node_that_has_stopped(cluster, fault, state):
     c = after_one_request(cluster)
