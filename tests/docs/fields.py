@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from enum import Enum
+from itertools import chain
 
 import msgspec
 from msgspec import inspect
@@ -96,23 +97,37 @@ def inner_tables(type_: inspect.Type, suffix: str = "") -> Iterator[tuple[str, t
 
 
 def _kind(type_: inspect.Type) -> str:
+    """The words for a type. A list comes last, so that no other form reads as one of its items."""
+    forms = sorted(_forms(type_), key=lambda form: form.startswith("list of "))
+    return _either(forms)
+
+
+def _forms(type_: inspect.Type) -> list[str]:
+    """The words for each form that a value of this type can have."""
     match type_:
         case inspect.Metadata():
+            unit = _unit(type_)
+            forms = [UNIT_WORDS.get(unit, unit)] if unit else _forms(type_.type)
             is_file = "x-file" in (type_.extra_json_schema or {})
-            kind = _unit(type_) or _kind(type_.type)
-            return UNIT_WORDS.get(kind, kind) + (" or file" if is_file else "")
+            return [*forms, "file"] if is_file else forms
         case inspect.UnionType():
-            kinds = (_kind(it) for it in type_.types if type(it) is not inspect.NoneType)
-            return " or ".join(dict.fromkeys(kinds))
+            return list(dict.fromkeys(chain.from_iterable(map(_forms, type_.types))))
+        case inspect.NoneType():
+            return []
         case inspect.VarTupleType():
-            item = _kind(type_.item_type).replace("text", "name").replace("money", "amount")
-            return "list of " + re.sub(r"(^| or )(\w+)", r"\1\2s", item)
+            items = (form.replace("money", "amount") for form in _forms(type_.item_type))
+            return ["list of " + _either([re.sub(r"^\w+", r"\g<0>s", item) for item in items])]
         case inspect.LiteralType():
-            return " or ".join(f"`{json.dumps(value)}`" for value in type_.values)
+            return [f"`{json.dumps(value)}`" for value in type_.values]
         case inspect.IntType():
             low = "" if type_.ge is None else f" from {type_.ge}"
-            return f"integer{low}" + (f" to {type_.le:,}" if type_.le else "")
-    return PLAIN[type(type_)]
+            return [f"integer{low}" + (f" to {type_.le:,}" if type_.le else "")]
+    return [PLAIN[type(type_)]]
+
+
+def _either(forms: list[str]) -> str:
+    *others, last = forms
+    return f"{', '.join(others)} or {last}" if others else last
 
 
 def _unit(type_: inspect.Type) -> str | None:

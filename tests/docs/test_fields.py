@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 from enum import StrEnum
+from typing import Literal
 
 import msgspec
 import pytest
@@ -31,6 +32,17 @@ def test_a_field_without_a_description_cannot_be_listed() -> None:
     with pytest.raises(AssertionError, match=r"PartlyDescribed\.view"):
         section("## example", PartlyDescribed)
     assert "`height`" in section("## example", PartlyDescribed, inherited=["view"])
+
+
+class Alternatives(msgspec.Struct):
+    """A table with a field that has three forms."""
+
+    via: tuple[str, ...] | Literal["nearest", "all"] | None = None
+    """The entry nodes."""
+
+
+def test_list_is_the_last_of_several_forms_of_a_field() -> None:
+    assert '| `"all"`, `"nearest"` or list of texts |' in section("## example", Alternatives)
 
 
 class Phase(StrEnum):
