@@ -164,9 +164,6 @@ def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     pausing = failures_to_pause(scene)
     if not pausing:
         text += "A new leader will restore the quorum. "
-    elif pausing < margin.more:
-        pause = "One more failure pauses" if pausing == 1 else f"{pausing} more failures pause"
-        return f"{text}{pause} it until a new leader takes over; {margin.more} halt it."
     if margin.more == 1 and margin.anyone:
         return f"{text}One more failure halts it."
     if margin.more == 1:
@@ -176,6 +173,9 @@ def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     # If any k validators suffice, k roles with one validator each add no information.
     informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
     text += f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
+    if 0 < pausing < margin.more:
+        fewer = "A single failure only forces" if pausing == 1 else f"{pausing} failures only force"
+        return f"{text}. {fewer} a change of leader."
     if with_roles and informative and len(present) > 1:
         return f"{text}. Losing {summarise_roles(informative, present)} halts it too."
     return f"{text}."

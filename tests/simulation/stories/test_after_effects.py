@@ -7,7 +7,7 @@ from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.panels.lanes import lanes_of
 from chainsim.dashboard.panels.time_axis import time_axis
 from chainsim.dashboard.sentences.health import Health, judge, troubles
-from chainsim.dashboard.sentences.situation import failures_to_pause
+from chainsim.dashboard.sentences.situation import failures_to_pause, quorum
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.service.reasons import TEMPLATES, Reason
@@ -47,6 +47,8 @@ def test_dashboard_is_degraded_by_a_validator_that_stopped_voting(name, fault, n
     assert list(troubles(scene)) == [node]
     assert present_state(scene, node) is state
     assert failures_to_pause(scene) == 1
+    # Only a validator that waits alone returns after a change of leader.
+    assert ("change of leader" in quorum(scene)) == (state is LaneState.WAITS_ALONE)
 
 
 @pytest.mark.parametrize(("name", "fault", "node"), [case[:3] for case in CASES])
