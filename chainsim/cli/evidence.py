@@ -28,6 +28,8 @@ def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
     content = read_evidence(evidence, *protocol)
     verdict, key_source = judged(content, scenario)
     _show(evidence, content, verdict, key_source, as_json=as_json)
+    if run is not None and not as_json:
+        output.name_run(run_folder.find(run), run)
     return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
 
 

@@ -39,7 +39,11 @@ def command(run: str, as_json: bool) -> int:
     """
     folder = run_folder.find(run)
     with reading_recorded(folder) as (scenario, lost_code):
-        return _investigate(folder, scenario, lost_code, as_json=as_json)
+        exit_code = _investigate(folder, scenario, lost_code, as_json=as_json)
+    # Without a result, standard output stays empty.
+    if exit_code == ExitCode.OK and not as_json:
+        output.name_run(folder, run)
+    return exit_code
 
 
 def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:

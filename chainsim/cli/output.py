@@ -95,6 +95,14 @@ def line(text: str) -> None:
     write(text + "\n")
 
 
+def name_run(folder: Path, argument: str) -> None:
+    """Says which run @last or a prefix stands for. The user may have another in mind, such as one
+    whose file was refused."""
+    path = Path(argument)
+    if folder not in (path, path.parent) and folder.name != argument:
+        line(f"\nThis is the run {folder.name}.")
+
+
 def write_json(value: object) -> None:
     """Writes ``value`` to standard output as one line of JSON, in UTF-8 (RFC 8259, 8.1)."""
     import msgspec

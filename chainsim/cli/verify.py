@@ -40,7 +40,10 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
     if run is not None and (folder is not None or has_proof):
         raise Refused("--run is for evidence files; to pin a chain's keys, use --genesis FILE")
     if folder is not None:
-        return _verify_chain(folder, genesis, as_json=as_json)
+        exit_code = _verify_chain(folder, genesis, as_json=as_json)
+        if not as_json:
+            output.name_run(folder, evidence)
+        return exit_code
     if has_proof or genesis is not None:
         from chainsim.cli.proofs import verify_proof
 
