@@ -88,6 +88,7 @@ class Repetition:
         network, recorder = self._world.network, self._world.recorder
         total, cause = sum(times for _, times in repeats), network.RECEIVER_DOWN
         down = [id_ for id_ in receivers if not network.hosts[id_].up]
+        up = [id_ for id_ in receivers if id_ not in down]
         network.skipped += total * len(receivers)
         for sent, dropped in ((network.sent, network.dropped), self._added):
             sent[Request] += total * len(receivers)
@@ -98,6 +99,10 @@ class Repetition:
                 MessageMoved(since_us, sender, what, Request.TYPE, peer, *fields, why)
                 for what, peers, why in (("sent", receivers, ""), ("dropped", down, cause))
                 for peer in peers
+            )
+            records += tuple(
+                MessageMoved(since_us, id_, "delivered", Request.TYPE, sender, *fields)
+                for id_ in up
             )
             recorder.detail(Repeated(until_us, "", since_us, times, records))
 

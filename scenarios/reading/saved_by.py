@@ -57,7 +57,7 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
     header names that release, or else its run folder does."""
     comments = _COMMENTS.match(text)
     header = comments and _HEADER.search(comments[0])
-    release = header[1] if header else _release_of_run(path)
+    release = header[1] if header else release_of_run(path)
     if release in _UNORDERED_RELEASES:
         document.setdefault("ordered", False)
     if kept := _KEPT_RELEASES.get(str(release)):
@@ -69,7 +69,7 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
                     step.setdefault("at_once", True)
 
 
-def _release_of_run(path: Path) -> object:
+def release_of_run(path: Path) -> object:
     """The version in the summary of the run that a file belongs to; None if there is none."""
     if path.name not in _IN_RUN_FOLDER:
         return None

@@ -14,7 +14,7 @@ import msgspec
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.files.references import data_file_advice, move_files
 from scenarios.reading.extension import Extension
-from scenarios.reading.saved_by import is_saved, keep_behaviour, states_defaults
+from scenarios.reading.saved_by import is_saved, keep_behaviour, release_of_run, states_defaults
 from scenarios.support.data_files import data_text, shipped, shipped_text
 from scenarios.support.paths import has_folder, with_slashes
 from scenarios.syntax import shorthands
@@ -60,9 +60,10 @@ class Source:
         check_depth(self.document, name)
         self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
         """The keys that this file itself sets at the top level, other than tables."""
-        keep_behaviour(self.document, self.text, folder / Path(name).name)
+        self._path: Final = folder / Path(name).name
+        keep_behaviour(self.document, self.text, self._path)
         if "extends" in self.document:
-            self._extend(folder, (*variants, (folder / Path(name).name).resolve()))
+            self._extend(folder, (*variants, self._path.resolve()))
         elif "replace" in self.document:
             self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
         self.meanings: Final = Meanings.of(self.document)
@@ -112,6 +113,10 @@ class Source:
     @cached_property
     def is_shipped(self) -> bool:
         return self.text in map(shipped_text, shipped())
+
+    @cached_property
+    def is_in_run_folder(self) -> bool:
+        return release_of_run(self._path) is not None
 
     @cached_property
     def is_by_user(self) -> bool:

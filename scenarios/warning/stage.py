@@ -99,6 +99,9 @@ def _high_loss(valid: Valid) -> Iterator[str]:
     loss_ppm = valid.scenario.network.loss
     if loss_ppm <= MAX_USUAL_LOSS_PPM:
         return
+    origin = valid.read.origin("network.loss")
+    if origin and origin.is_in_run_folder:  # A run saves a number, whatever its user wrote.
+        return
     loss = valid.read.document["network"]["loss"]
     if not isinstance(loss, str):
         percent = f"{loss_ppm / 10_000:g}"

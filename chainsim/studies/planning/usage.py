@@ -25,7 +25,7 @@ class Work(msgspec.Struct, kw_only=True):
     busy_us: int = 0
     sent_bytes: int = 0
     received_bytes: int = 0
-    """The traffic that other nodes and clients sent to the validator, including lost messages."""
+    """The traffic that arrived at the node; lost messages count only for their sender."""
 
 
 def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:
@@ -71,8 +71,8 @@ class Meter:
             self.bytes[record.node, record.peer] += count * record.size
             if sender := self.work.get(record.node):
                 sender.sent_bytes += count * record.size
-            if receiver := self.work.get(record.peer):
-                receiver.received_bytes += count * record.size
+        elif record.what == "delivered" and (receiver := self.work.get(record.node)):
+            receiver.received_bytes += times * record.size
 
     def _add_work(self, record: Worked, times: int) -> None:
         work = self.work.get(record.node)

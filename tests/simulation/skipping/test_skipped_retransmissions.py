@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.report.replay.workload import Workload
 from chainsim.runs.build import build
+from chainsim.studies.planning.usage import Meter
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated
 from scenarios.loader import load_text
@@ -113,3 +114,12 @@ def test_run_that_ends_in_the_outage_accuses_no_client_of_silence(is_interrupted
     assert simulation.world.skipper.retransmissions.changes
     categories = {finding.category for check in result.checks for finding in check.findings}
     assert Failure.SILENT_CLIENT not in categories
+
+
+def test_skipped_retransmissions_count_as_received_by_the_running_validators() -> None:
+    received = []
+    for given in (scenario(), replace(scenario(), skip_idle=False)):
+        meter = Meter(given)
+        build(given, meter.recorder).run()
+        received.append({id_: work.received_bytes for id_, work in meter.work.items()})
+    assert received[0] == pytest.approx(received[1], rel=0.02)

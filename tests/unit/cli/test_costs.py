@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -185,3 +186,33 @@ def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> 
     leaving = sum(size for link, size in costs.lines.items() if link.startswith("karachi >"))
     assert 0.8 * arriving < sum(it.received_bytes for it in costs.work.values()) <= arriving
     assert 0.8 * leaving < sum(it.sent_bytes for it in costs.work.values()) <= leaving
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("transport", ["datagram", "ordered", "tcp"])
+def test_lost_messages_are_not_received(transport: str) -> None:
+    costs = measure(
+        load_text(SMALL, overrides=["network.loss=1", f"network.transport={transport}"])
+    )
+    assert sum(costs.lines.values()) > 0
+    assert [work.received_bytes for work in costs.work.values()] == [0] * 4
+
+
+@pytest.mark.slow
+def test_isolated_validator_receives_nothing_while_the_others_do() -> None:
+    costs = measure(load_text(SMALL, overrides=['faults=["isolate node=v3 at=0s"]']))
+    assert [id_ for id_, work in costs.work.items() if not work.received_bytes] == ["v3"]
+
+
+@pytest.mark.slow
+def test_high_loss_of_a_saved_run_is_warned_of_only_if_an_override_sets_it(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    (tmp_path / "lossy.toml").write_text(SMALL + '[network]\nloss = "100%"\n', "utf-8")
+    chainsim("run", "lossy.toml")
+    saved = chainsim("costs", "@last")
+    assert (saved.returncode, saved.stderr) == (0, "")
+    assert '"1%"' in chainsim("costs", "@last", "--set", "network.loss=1").stderr
+    # A user may have edited a copy outside the run's folder.
+    (tmp_path / "copy.toml").write_text(chainsim("show", "lossy.toml", "--toml").stdout, "utf-8")
+    assert '"1.0%"' in chainsim("validate", "copy.toml").stderr
