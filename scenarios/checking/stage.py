@@ -87,7 +87,7 @@ def _amount_doubts(checked: Checked) -> dict[str, str]:
     in_cells = {
         summary.field: summary.amount_doubt for summary in summaries if summary.amount_doubt
     }
-    return checked.converted.notation.doubts | in_cells
+    return checked.converted.notation.amounts.doubts | in_cells
 
 
 def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[ScenarioError]:

@@ -168,8 +168,8 @@ def convert(expanded: Expanded) -> Converted:
     notation = Notation(
         read.document, _series_places(read), expanded.data_files.fields, expanded.typed_balances
     )
-    errors = [*expanded.errors, *notation.rewrite_bodies(), *notation.rewrite_verbs()]
-    notation.add_default_times()
+    errors = [*expanded.errors, *notation.rewrite_bodies(), *notation.amounts.rewrite_verbs()]
+    notation.times.add_default_times()
 
     # A top-level key that the file already has there was not misplaced.
     homes = {key: it for key, it in _HOMES.items() if it[0] or key not in read.source.top_level}
@@ -185,8 +185,8 @@ def convert(expanded: Expanded) -> Converted:
     errors += short.errors
     scenario = programmes.expand(scenario, is_sound=not errors)
     errors += programmes.errors
-    errors += notation.problems(scenario)
-    errors += notation.bare_clock_problems(scenario, short.written_path)
+    errors += notation.amounts.problems(scenario)
+    errors += notation.times.bare_clock_problems(scenario, short.written_path)
     if not errors:
         _refuse_endless(scenario, read)
         scenario = load_options.apply(with_owners_resolved(scenario), read)

@@ -10,7 +10,7 @@ import msgspec
 from nodes.ledger.transactions import BODIES
 from scenarios.market.genesis import USUAL_START, decimals_of, has_assets, rules_version
 from scenarios.market.genesis_merge import holders_without_account, merged
-from scenarios.rewriting.notation import amounts_of
+from scenarios.rewriting.amounts import amounts_of
 from scenarios.schema import Calendar, Scenario
 from scenarios.syntax.minor_units import minor_codes, to_minor
 from scenarios.syntax.raw import Raw, placed_steps, tables

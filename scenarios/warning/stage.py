@@ -147,7 +147,7 @@ def _short_days(valid: Valid) -> Iterable[str]:
     if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
         return ()
     read = valid.read
-    clock_paths = map(valid.expanded.short.written_path, valid.notation.times_of_day())
+    clock_paths = map(valid.expanded.short.written_path, valid.notation.times.times_of_day())
     typed = (path for path in clock_paths if (read.origin(path) or read.source).is_by_user)
     return older_schemas.short_days_warnings(typed)
 
