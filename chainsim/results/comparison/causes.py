@@ -14,6 +14,8 @@ These rules are followed until they reach a fault:
   missing bid or order, and of the money that it lacked.
 - An auction left bonds unsold: the loss has the causes of the operator's missing steps, and of each
   missing bid that the close could have accepted.
+- A holder got another coupon or redemption: it has the cause of the latest difference in its own
+  holding of the series.
 - Two related steps changed places (``overtaking``): both have the cause of the step that fell
   behind, unless a leader reordered their block.
 - Two purchases swapped the last headroom under a limit (``headroom``): both deals have the cause of
@@ -32,7 +34,7 @@ the amounts.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
 from itertools import product
 from typing import Final
@@ -52,7 +54,15 @@ from chainsim.results.tables.requests.root_causes import Roots
 from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, joint
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.outcomes.refusals import decode_refusal
-from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
+from nodes.ledger.transactions import (
+    AuctionClose,
+    Bid,
+    BidCommit,
+    BidReveal,
+    CouponPay,
+    LicenceSet,
+    Redeem,
+)
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE, E_UNVERIFIED
 from nodes.ledger.values.receipts import Posting
@@ -68,9 +78,15 @@ class Causes:
     """The differences between a run with faults and the same run without, and their causes."""
 
     def __init__(
-        self, undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, late_us: int
+        self,
+        undisturbed: Outcomes,
+        disturbed: Outcomes,
+        context: CheckContext,
+        late_us: int,
+        owner: Callable[[str], str],
     ) -> None:
-        """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal."""
+        """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal.
+        ``owner`` maps an account to its party."""
         self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
         self._run: Final = disturbed
         self._faults: Final = context.faults
@@ -112,7 +128,7 @@ class Causes:
             if not pair.differs:
                 self._note_if_uncounted(pair)
                 continue
-            parts = self._parts(pair)
+            parts = self._parts_of_holders(pair, owner) or self._parts(pair)
             known = joint(parts.values()) or race_causes.get(pair.deal)
             cause = known or self._own_cause(pair) or self._cause_elsewhere(pair)
             if pair.is_deal and not known and cause.kind == "race" and not cause.outage:
@@ -122,14 +138,15 @@ class Causes:
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
                 self._note_missed(pair, cause)
-            moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
-            self._note((*relations.affected(pair), *moved), cause)
+            self._note(relations.affected(pair), cause)
+            for change in relations.net_difference(pair):
+                holding = relations.holding(owner(change.account), change.asset)
+                self._note([holding, *relations.funds([change])], parts.get(change.account, cause))
             if pair.step.verb:  # Its later steps depend on this one, whoever sends them.
                 self._note([pair.deal], cause)
             for account, part in parts.items():
                 self._delays.parts[pair.key, account] = part
-                lost = (it for it in pair.undisturbed.postings if it.account == account)
-                self._note([("account", account), *relations.funds((), lost)], part)
+                self._note([("account", account)], part)
         self._delays.trace(self.pairs)
 
     def of_change(self, index: int | None, accounts: Iterable[str] = ()) -> Cause | None:
@@ -256,6 +273,15 @@ class Causes:
                 lacked = self._delays.of_funds(own, pair.disturbed.at_us)
                 if (part := joint((self._inherited([share]), lacked))) and part.kind == "absent":
                     parts[account] = part
+        return parts
+
+    def _parts_of_holders(self, pair: Pair, owner: Callable[[str], str]) -> dict[str, Cause]:
+        """For a coupon or redemption that is paid in both runs: the cause by holder's account."""
+        body, parts = body_of(pair.step), dict[str, Cause]()
+        if isinstance(body, CouponPay | Redeem) and pair.undisturbed.code == pair.disturbed.code:
+            for change in relations.net_difference(pair):
+                if part := self._inherited([relations.holding(owner(change.account), body.series)]):
+                    parts[change.account] = part
         return parts
 
     def _note_missed(self, pair: Pair, cause: Cause) -> None:

@@ -65,7 +65,7 @@ class Delays:
         self.known: Final[dict[tuple[int | None, bool], Cause | None]] = {}
         """The causes that a pair passes on to those that need its money, by its ``key``."""
         self.parts: Final[dict[tuple[tuple[int | None, bool], str], Cause]] = {}
-        """For a step that settles a sale: the causes of single participants' parts, by account."""
+        """For a sale, coupon or redemption: the causes of single parties' parts, by account."""
         self._fates: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
         self._deals: Final = {pair.row.step: pair.deal for pair in pairs if pair.row}
 

@@ -48,6 +48,20 @@ def funds(postings: Iterable[Posting], without: Iterable[Posting] = ()) -> list[
     return [("more" if delta > 0 else "less", " ".join(key)) for key, delta in net.items() if delta]
 
 
+def holding(party: str, asset: str) -> Key:
+    """The key of what a party has of an asset, in all its accounts."""
+    return "holding", f"{party} {asset}"
+
+
+def net_difference(pair: Pair) -> list[Posting]:
+    """By how much more than without faults a step changed each balance."""
+    net = Counter[BalanceKey]()
+    for sign, outcome in ((-1, pair.undisturbed), (1, pair.disturbed)):
+        for posting in outcome.postings:
+            net[posting.account, posting.asset, posting.partition] += sign * posting.delta
+    return [Posting(*balance, delta) for balance, delta in net.items() if delta]
+
+
 def funds_moved(pair: Pair) -> list[Key]:
     """The keys of the free balances that a step raised or lowered, in either run."""
     return funds(pair.undisturbed.postings or pair.disturbed.postings)

@@ -157,6 +157,7 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     source: str
     """The script's step on which ``wait = false`` ends the wait."""
     count: int = 1
+    """If the step got ahead of an order: the number of orders that were overtaken."""
     blocked: Literal["by-schema", "by-plan", "overtook", "moved"] | msgspec.UnsetType = (
         msgspec.UNSET
     )
@@ -242,8 +243,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     acts: tuple[Act, ...] | msgspec.UnsetType = msgspec.UNSET
     """The rulings, refusals and moves. Unset up to release 0.14.0."""
     stranded_by_faults: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
-    """The holdings that are stranded only with the faults. Unset without any, without a run to
-    compare with, and up to release 0.15.0."""
+    """The holdings that are stranded only with the faults, at firms where these lowered no other
+    holding. Unset without any, without a run to compare with, and up to release 0.15.0."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """The limits on holders that are exceeded at the end; unset if there is none."""
 

@@ -18,7 +18,8 @@ from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, LimitName
 LABELS: Final = {limit.name: limit.noun for limit in LIMITS.values()}
 _REASONS: Final[dict[ExcessReason, str]] = {
     "opening-balances": "the opening balances",
-    "lowered-limit": "a new or lowered limit",
+    # The chain doesn't show whether a purchase overtook the order, so the limit is not blamed.
+    "lowered-limit": "holdings from before the limit took effect",
     "seizure": "a seizure",
     "buy-back": "a buy-back",
     "redemption": "a redemption",

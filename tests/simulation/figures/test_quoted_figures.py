@@ -14,6 +14,7 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.simulation.figures.service_runs import SECOND, impaired, run
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -100,6 +101,7 @@ def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     assert reasons == ["E_DEADLINE"] * 2 + ["expired before it was agreed"] * 2
     assert "failed to settle" in verdict(summary)
     assert "; the ledger refused 6 transactions" in verdict(summary)
+    assert told(summary).count("refused 6 transactions") == 1
 
 
 def test_finality_expectation_passes_if_requests_open_at_the_end_are_served_promptly():

@@ -45,7 +45,8 @@ def causes_of(steps, fault):
     simulations = [build(scenario(steps, *it, duration="20m")) for it in ((), (fault,))]
     results = [it.run() for it in simulations]
     runs = (Outcomes(it.measures.tables.requests, it.chain) for it in results)
-    return Causes(*runs, simulations[1].context, 2_100_000)
+    owner = results[1].measures.tables.settlements.owner
+    return Causes(*runs, simulations[1].context, 2_100_000, owner)
 
 
 def queued(at, source, target, more=""):

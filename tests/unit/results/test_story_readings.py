@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
             "repeater: 58 original requests executed and no duplicate, 0 refused |",
             "babbler: 0 original",
         ),
-        ("explore-money", "(a coupon of SUKUK)", "at first refused"),
+        ("explore-money", "(a coupon of SUKUK, due from mof)", "at first refused"),
         (
             "cascading-primary-crashes",
             "1 view change (3 attempted)",

@@ -28,8 +28,7 @@ def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:
-    """The notes that are neither about settlements nor a concern of the outcome."""
-    yield from losses(summary)
+    """The notes that are neither about losses, refusals or settlements, nor a concern."""
     yield from (note for note in summary.notes if not _is_concern(note))
     yield from expected_wait(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
@@ -65,6 +64,10 @@ def losses(summary: RunSummary) -> Iterator[str]:
                 f"the auction of {auction.series} left {unsold} "
                 "of accepted bids unsold, because pro-rata shares are rounded (pro_rata_step)"
             )
+
+
+def ignored_refusals(summary: RunSummary) -> Iterator[str]:
+    """A note on refusals that the scenario permits, for outputs without the row ``refused``."""
     if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 

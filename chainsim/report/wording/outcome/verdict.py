@@ -15,6 +15,8 @@ from chainsim.report.wording.outcome.concerns import (
 )
 from chainsim.report.wording.outcome.harms import money_phrases, on_branch
 from chainsim.report.wording.outcome.remarks import (
+    ignored_refusals,
+    losses,
     missed_aside,
     remarks,
     uncounted_wait,
@@ -145,6 +147,8 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         *missed_aside(summary),
         *(line.note for line in summary.expectations if line.note),
         *uncounted_wait(summary),
+        *losses(summary),
+        *ignored_refusals(summary),
         *remarks(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )

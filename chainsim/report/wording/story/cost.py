@@ -195,13 +195,14 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
         return
     censored_party = names.party(step.censored_party)
     step = replace(step, party=names.party(step.party), censored_party=censored_party)
+    among = f" (one of {step.count:,} overtaken orders)" if step.count > 1 else ""
     if step.blocked == "moved":
-        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}"
+        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}{among}"
         yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
         yield "the escaped value counts only what was then paid or sold"
         return
     if step.blocked == "overtook":
-        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}"
+        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}{among}"
         stops = tx.RESTRAINTS[step.censored_type].stops
         act = {"buyers": "bought", "minting": "minted"}.get(stops, "paid")
         yield f"{step.party} still {act} when {order} was {long_duration(step.wait_us)} overdue"

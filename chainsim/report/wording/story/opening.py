@@ -1,4 +1,5 @@
-"""Chooses the sentences with which the short summary opens: the worst concern, and the service.
+"""Chooses the sentences with which the short summary opens: the worst concern, and then another
+kind of loss or else the service.
 
 It has at most two, unless the full text of violations and defaults is longer. They name no fault,
 because each fault has a lane in the timeline.
@@ -40,8 +41,11 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         full_text[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.is_in_doubt:
         return full_text
-    found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
-    phrases, is_long = found[:1], "outage" in story.outcome.concerns
+    losses = _losses(summary, story)
+    found = [*losses, *_other_concerns(summary, story, names)]
+    phrases, is_long = losses or found[:1], "outage" in story.outcome.concerns
+    if losses and all(loss.topic != "failed" for loss in losses):
+        phrases += (phrase for phrase in found if phrase.topic == "blocked")
     if stranded := _stranded(summary, story, names):
         # A lasting loss of access follows a failure, but comes before any mere warning.
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
@@ -60,7 +64,7 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         failures = sum(setback.count for setback in cost.breaches(story, "failed"))
         explained = ("changed", "failed") if failures <= len(races) else ("changed",)
         phrases = [phrase for phrase in phrases if phrase.topic not in explained]
-        position = 1 if phrases and phrases[0].topic in _FAILURES else 0
+        position = sum(phrase.topic in _FAILURES for phrase in phrases)
         phrases.insert(position, _race(summary, races, names))
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
     full_text = [phrase for phrase in full_text if phrase.text]
@@ -70,14 +74,15 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
     """A phrase for each kind of loss, the worst first. But what the faults may have caused comes
-    before what happens anyway, and then money before ounces and tonnes."""
+    before what happens anyway, and then money before ounces and tonnes. After faults, what happens
+    anyway can only lead: it must not displace their effects."""
     money = story.money
-    losses: list[tuple[tuple[bool, bool], Phrase]] = []
+    losses: list[tuple[bool, bool, Phrase]] = []
 
     def add(phrase: Phrase, parts: Sequence[Escape | Setback]) -> None:
         is_anyway = all(isinstance(it, Setback) and it.origin == "anyway" for it in parts)
         is_commodity = all(wording.is_commodity(money, it.asset) for it in parts)
-        losses.append(((is_anyway, is_commodity), phrase))
+        losses.append((is_anyway, is_commodity, phrase))
 
     if money.escapes:
         clause = wording.escaped(money) if money.escapes[1:] else next(cost.escapes(story))
@@ -94,7 +99,11 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         late = cost.breaches(story, "late")
         phrase = Phrase("late", cost.explained(story, late), late)
         add(phrase if phrase.text else Phrase("late", wording.late(summary.money)), late)
-    return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
+    losses.sort(key=lambda loss: loss[:2])
+    if summary.effective_faults:
+        # The losses that happen anyway are the last ones.
+        del losses[max(1, sum(not is_anyway for is_anyway, _, _ in losses)) :]
+    return [phrase for _, _, phrase in losses]
 
 
 def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:

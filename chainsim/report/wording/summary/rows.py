@@ -44,7 +44,7 @@ from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
 from chainsim.report.wording.outcome.harms import on_branch
-from chainsim.report.wording.outcome.remarks import missed_aside, remarks, uncounted_wait
+from chainsim.report.wording.outcome.remarks import losses, missed_aside, remarks, uncounted_wait
 from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import still_waiting
 from chainsim.report.wording.settlements import credit as credit_wording
@@ -177,7 +177,7 @@ def figures(
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary), Topic.ROUTINE)
-    yield from (Row("note", text) for text in remarks(summary))
+    yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:

@@ -52,7 +52,7 @@ from chainsim.results.values.spans import Spans
 from nodes.byzantine import is_users
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
-from nodes.ledger.outcomes.custody import Custody, custody_of, is_stranded
+from nodes.ledger.outcomes.custody import Custody, custodian_of, custody_of, is_stranded
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.values.receipts import NETTING
 from nodes.ledger.values.records import LOST_LICENCES
@@ -260,9 +260,13 @@ def _stranded_by_faults(result: RunResult) -> tuple[Custody[AssetTotal], ...]:
     tables = result.measures.tables
     if tables.baseline is None:
         return ()
-    added = _stranded(tables.settlements) - _stranded(tables.baseline.settlements)
-    firms = _custody(((*holding, minor) for holding, minor in added.items()), tables.settlements)
-    return tuple(firm for firm in firms if firm.is_stranded)
+    table, baseline = tables.settlements, tables.baseline.settlements
+    added, removed = _stranded(table) - _stranded(baseline), _stranded(baseline) - _stranded(table)
+    # The proceeds of a sale only replace the bonds, and different assets can't be netted. So what
+    # the faults added is unknown at a firm where they also lowered a holding.
+    offset = {custodian_of(baseline.accounts[id_], baseline.parties) for id_, _ in removed}
+    firms = _custody(((*holding, minor) for holding, minor in added.items()), table)
+    return tuple(firm for firm in firms if firm.is_stranded and firm.custodian not in offset)
 
 
 def _stranded(table: SettlementTable) -> Counter[tuple[str, str]]:

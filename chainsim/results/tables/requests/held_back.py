@@ -59,13 +59,21 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
 
 
 def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """A step that got ahead of a delayed order, and that no figure of this run counts."""
-    return _overtaking_payment(requests, table) or overtaking_move(requests)
+    """The first step that got ahead of a delayed order, and that no figure of this run counts."""
+    found = [*_overtaking_payments(requests, table), *_overtaking_moves(requests)]
+    # A verb may send several transactions for one order.
+    orders = {(step.source, order.due_us) for order, step in found}
+    return replace(found[0][1], count=len(orders)) if found else None
 
 
 def overtaking_move(requests: Requests) -> HeldBack | None:
     """The first move out of an account whose freeze or seizure was overdue. Such an order doesn't
     follow the holdings, and a move is no settlement, so the escaped value leaves them out."""
+    return next((step for _, step in _overtaking_moves(requests)), None)
+
+
+def _overtaking_moves(requests: Requests) -> Iterator[tuple[RequestRow, HeldBack]]:
+    """Yield each freeze or seizure that a move overtook, with the first such move."""
     transfers = defaultdict[str, list[RequestRow]](list)
     for step in requests.planned:
         if step.plan and step.plan.is_move and step.succeeded and step.type != "ACCOUNT_OPEN":
@@ -77,7 +85,7 @@ def overtaking_move(requests: Requests) -> HeldBack | None:
             moved_us = step.executed_us or 0
             is_ahead = order.due_us < step.due_us and moved_us < (order.executed_us or NEVER_US)
             if is_ahead and step.plan and step.plan.lane:
-                return HeldBack(
+                move = HeldBack(
                     party=step.plan.lane.customer,
                     type=step.type,
                     censored_party=order.plan.party,
@@ -87,7 +95,8 @@ def overtaking_move(requests: Requests) -> HeldBack | None:
                     source=order.plan.path.rstrip("."),
                     blocked="moved",
                 )
-    return None
+                yield order, move
+                break
 
 
 def _debited_account(step: Submission) -> str:
@@ -96,11 +105,13 @@ def _debited_account(step: Submission) -> str:
     return getattr(body, "source", "") or getattr(body, "account", "")
 
 
-def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first business that an order would have stopped, and that was planned after that order,
-    but settled before it. None in a compared run, which measures what escaped."""
+def _overtaking_payments(
+    requests: Requests, table: SettlementTable
+) -> Iterator[tuple[RequestRow, HeldBack]]:
+    """Yield each order with the first business that it would have stopped, and that was planned
+    after it, but settled before it. A compared run has none, since it measures what escaped."""
     if table.baseline_liquidity is not None:
-        return None
+        return
     for order in requests.planned:
         if order.type not in tx.RESTRAINTS or not order.plan or order.plan.is_move:
             continue
@@ -116,7 +127,7 @@ def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack 
             if not is_ahead or not order.due_us < (row.plan.at_us or 0) <= lifted_us:
                 continue
             if party := stopped_party(order, body, row, table):
-                return HeldBack(
+                payment = HeldBack(
                     party=party,
                     type="",
                     censored_party=order.plan.party,
@@ -126,7 +137,8 @@ def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack 
                     source=order.plan.path.rstrip("."),
                     blocked="overtook",
                 )
-    return None
+                yield order, payment
+                break
 
 
 def _planned_end_us(order: RequestRow, body: tx.Body, requests: Requests) -> int:

@@ -246,7 +246,7 @@ def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tm
         "change of limits",
         f"by the finance ministry: NOTE {limits}",
     )
-    reason = "because of a new or lowered limit"
+    reason = "because of holdings from before the limit took effect"
     assert limit_rows(run) == [
         f"NOTE is above its limit (abroad: 20 % of 12.5 %), {reason}",
         f"NOTE is above its limit (investors: 2 of 0), {reason}",
