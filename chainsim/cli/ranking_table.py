@@ -8,7 +8,7 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
-from chainsim.cli.variation_table import Column, fitting, shortened, table_of, two_lines, width_of
+from chainsim.cli.columns import Column, fitting, shortened, table_of, two_lines, width_of
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED
 from chainsim.studies.stress.findings.notes import notes

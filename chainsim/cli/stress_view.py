@@ -11,8 +11,8 @@ from rich.console import Console
 from rich.text import Text
 
 from chainsim.cli import output
+from chainsim.cli.columns import shortened, table_of, width_of
 from chainsim.cli.ranking_table import STYLES
-from chainsim.cli.variation_table import shortened, table_of, width_of
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis

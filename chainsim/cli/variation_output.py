@@ -13,7 +13,7 @@ from chainsim.cli.variation_table import (
     HARMS,
     MONEY,
     NOTE,
-    Column,
+    ResultColumn,
     brief_table,
     hold_up_note,
     load_tables,
@@ -29,7 +29,7 @@ from chainsim.support.text.quantities import plural
 from scenarios.reading.by_hand import RATE
 
 
-def show_rows(rows: Sequence[RunRow], further: Sequence[Column], *, tests_load: bool) -> None:
+def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:
     """Prints the table of the runs, with its notes. Only a search has ``further`` columns."""
     console, is_brief = output.console(), options.is_brief()
     if tests_load:

@@ -28,12 +28,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from itertools import accumulate, chain, groupby
-from typing import Final, Literal, get_args
+from itertools import chain, groupby
+from typing import Final, Literal, NamedTuple, get_args
 
 from rich.table import Table
-from rich.text import Text
 
+from chainsim.cli.columns import Column, fitting, shortened, table_of, two_lines, width_of
 from chainsim.report.wording.network.steady_load import keeps_up_cell, rate
 from chainsim.studies.planning.capacity import Trial
 from chainsim.studies.planning.medians import (
@@ -97,35 +97,45 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
 """The columns of costs, in tenths."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 KEEPS_UP: Final = "keeps up"
-"""The heading of the column that says whether the network keeps up, or else what limits it."""
+"""The name of the column that says whether the network keeps up, or else what limits it."""
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
-    *(METRICS[name].label for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
-    *(METRICS[name].label for name in URGENT_FIGURES),
+    *(ESCAPED, OVERNIGHT, DELAY, HELD_UP, *URGENT_FIGURES),
     "outage in",
-    *(
-        METRICS[name].label
-        for name in ("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT)
-    ),
+    *("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT),
     *(KEEPS_UP, "load for"),
-    *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
+    *("time_down", "longest_wait", "view_changes"),
     "MB sent",
 )
-"""The columns of the brief table; the last ones are left out first if it is too wide."""
-
-Column = tuple[str, ...]
-"""A table column: its heading, then one cell per setting."""
+"""The names of the brief table's columns; the last ones are left out first if it is too wide."""
 
 
-def search_columns(trials: Iterable[Trial]) -> list[Column]:
+class ResultColumn(NamedTuple):
+    """A column of results, with one cell per setting. Tables select columns by their names."""
+
+    name: str
+    """A key of ``METRICS``, or else the heading."""
+    cells: Sequence[str]
+    has_two_lines: bool = False
+    """Whether the heading is broken into two lines."""
+    is_left_aligned: bool = False
+
+    @property
+    def text(self) -> Column:
+        """The heading and the cells."""
+        heading = METRICS[self.name].label if self.name in METRICS else self.name
+        return (two_lines(heading) if self.has_two_lines else heading, *self.cells)
+
+
+def search_columns(trials: Iterable[Trial]) -> list[ResultColumn]:
     """Table columns for capacity searches: each value's worst result and longest load duration."""
-    results, lengths = ["result"], ["load for"]
+    results, lengths = [], []
     for _, group in groupby(trials, key=lambda trial: trial.row.point):
         alike = list(group)
         results.append(_result(max(alike, key=lambda trial: trial.failure)))
         length_us = max(trial.row.load_us or 0 for trial in alike)
         lengths.append(long_duration(length_us) if length_us else "-")
-    return [tuple(results), tuple(lengths)]
+    return [ResultColumn("result", results), ResultColumn("load for", lengths)]
 
 
 def _result(trial: Trial) -> str:
@@ -134,21 +144,23 @@ def _result(trial: Trial) -> str:
     return "misses" if trial.failure else "passes"
 
 
-def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Table:
+def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()) -> Table:
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, further)
-    ranked = [it for heading in map(two_lines, BRIEF) for it in figures if it[0] == heading]
-    kept = ranked[: max(1, fitting([*settings, *ranked], width) - len(settings))]
-    return table_of([*settings, *(column for column in figures if column in kept)])
+    ranked = [column for name in BRIEF for column in figures if column.name == name]
+    kept = _leading(settings, ranked, width)
+    return _table(settings, [column for column in figures if column in kept])
 
 
-def tables(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
+def tables(
+    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()
+) -> Iterator[Table]:
     """Splits the result columns into as many tables as are needed to fit ``width``."""
     return _split(*_columns(rows, width, further), width)
 
 
 def load_tables(
-    rows: Sequence[RunRow], width: int, further: Sequence[Column], *, is_brief: bool
+    rows: Sequence[RunRow], width: int, further: Sequence[ResultColumn], *, is_brief: bool
 ) -> Iterator[Table]:
     """The tables of a test with ``--rate``. The first has only the columns of the load, and the
     brief form has no others. A search has its own verdict in ``further``, and names its limit."""
@@ -160,38 +172,52 @@ def load_tables(
     settings.append(("offered", *(rate(own[0].offered_per_hour) if own else "-" for own in loads)))
     main = [*further, _served(groups)]
     for heading, name in LOAD_PERCENTILES.items():
-        main.append((heading, *(str(median_figure(name, runs) or "-") for runs in groups)))
+        main.append(ResultColumn(heading, _medians(name, groups)))
     refused = [max((load.refused for load in own), default=0) for own in loads]
     if any(refused):
-        main.append(("refused", *(f"{count:,}" for count in refused)))
+        main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
-        main.append(("verdict", *map(_verdict, groups)))
+        main.append(ResultColumn("verdict", [_verdict(runs) for runs in groups]))
     if not further:
-        main.append(_keeps_up(groups))
+        main.append(_keeps_up(groups)._replace(is_left_aligned=True))
     yield from _split(settings, main, width)
     if not is_brief:
-        told = {two_lines(METRICS[it].label) for it in ("finality_p50", "finality_p99")}
-        told.update(two_lines(heading) for heading, *_ in main)
-        yield from _split(settings, [it for it in others if it[0] not in told], width)
+        shown = {"finality_p50", "finality_p99", *(column.name for column in main)}
+        yield from _split(settings, [it for it in others if it.name not in shown], width)
 
 
-def _split(settings: list[Column], figures: list[Column], width: int) -> Iterator[Table]:
+def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
     while figures:
-        count = max(1, fitting([*settings, *figures], width) - len(settings))
-        here, figures = [*settings, *figures[:count]], figures[count:]
-        yield table_of(here, left=[place for place, it in enumerate(here) if it[0] == KEEPS_UP])
+        here = _leading(settings, figures, width)
+        yield _table(settings, here)
+        figures = figures[len(here) :]
 
 
-def _served(groups: Iterable[Sequence[RunRow]]) -> Column:
+def _leading(settings: list[Column], figures: list[ResultColumn], width: int) -> list[ResultColumn]:
+    """The first figures that fit beside the settings; at least one."""
+    count = fitting([*settings, *(column.text for column in figures)], width) - len(settings)
+    return figures[: max(1, count)]
+
+
+def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
+    left = [place for place, it in enumerate(figures, len(settings)) if it.is_left_aligned]
+    return table_of([*settings, *(column.text for column in figures)], left)
+
+
+def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
+    return [str(median_figure(name, runs) or "-") for runs in groups]
+
+
+def _served(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
     cells = []
     for runs in groups:
         per_hour = median_served(runs)
         is_exact = per_hour is None or all(run.load and run.load.keeps_up for run in runs)
         cells.append(("" if is_exact else "~") + rate(per_hour))
-    return (METRICS[LOAD_THROUGHPUT].label, *cells)
+    return ResultColumn(LOAD_THROUGHPUT, cells)
 
 
-def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> Column:
+def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
     """For each setting, the most frequent answer among the runs with its worst verdict."""
     cells = []
     for runs in groups:
@@ -201,24 +227,28 @@ def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> Column:
         answers = Counter(map(keeps_up_cell, behind or undecided or loads))
         text, count = answers.most_common(1)[0] if loads else ("-", len(runs))
         cells.append(text if count == len(runs) else f"{text} in {count} of {len(runs)}")
-    return (KEEPS_UP, *cells)
+    return ResultColumn(KEEPS_UP, cells)
 
 
 def _columns(
-    rows: Sequence[RunRow], width: int, further: Iterable[Column]
-) -> tuple[list[Column], list[Column]]:
+    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn]
+) -> tuple[list[Column], list[ResultColumn]]:
     """The setting columns, and the result columns: verdict, ``further``, money and medians."""
     points = by_point(in_business_currency(rows))
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
-    figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
-    for figure in (ESCAPED, OVERNIGHT):
-        for asset in _assets_with(figure, groups):
-            amounts = (_highest(figure, runs, asset) for runs in groups)
-            figures.append((METRICS[figure].label, *amounts))
+    figures = [
+        ResultColumn("verdict", [_verdict(runs) for runs in groups]),
+        *further,
+        *_money(groups),
+    ]
+    for name in (ESCAPED, OVERNIGHT):
+        for asset in _assets_with(name, groups):
+            figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     if len(rows) > len(points) and seeds_down(rows):
-        figures.append(("outage in", *(f"{seeds_down(runs)} of {len(runs)}" for runs in groups)))
+        counts = [f"{seeds_down(runs)} of {len(runs)}" for runs in groups]
+        figures.append(ResultColumn("outage in", counts))
     has_served = shows_served(rows)
     if has_served:
         figures.append(_served(groups))
@@ -226,65 +256,17 @@ def _columns(
         figures.append(_keeps_up(groups))
     for name, metric in METRICS.items():
         if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
-            figures.append((metric.label, *(str(median_figure(name, it) or "-") for it in groups)))
-    figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
-    figures = [(two_lines(heading), *cells) for heading, *cells in figures]
-    widest = max(map(width_of, figures))
+            figures.append(ResultColumn(name, _medians(name, groups)))
+    for name, cost in COSTS.items():
+        figures.append(ResultColumn(name, [_cost(cost, runs) for runs in groups]))
+    figures = [column._replace(has_two_lines=True) for column in figures]
+    widest = max(width_of(column.text) for column in figures)
     return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
-
-
-def fitting(columns: Iterable[Sequence[str]], width: int) -> int:
-    """The number of leading columns that fit in ``width``, separated by one space."""
-    ends = accumulate(width_of(column) + 1 for column in columns)
-    return sum(end - 1 <= width for end in ends)
-
-
-def two_lines(heading: str) -> str:
-    """Breaks a heading at the space that is nearest to its middle."""
-    spaces = [index for index, letter in enumerate(heading) if letter == " "]
-    cut = min(spaces, key=lambda index: abs(2 * index - len(heading)), default=None)
-    return heading if cut is None else f"{heading[:cut]}\n{heading[cut + 1 :]}"
-
-
-def width_of(column: Sequence[str]) -> int:
-    """The length of a column's longest line; a heading may have two."""
-    return max(len(line) for cell in column for line in cell.split("\n"))
-
-
-def table_of(columns: Sequence[Sequence[str]], left: Collection[int] = ()) -> Table:
-    """A borderless table, right-aligned except in the columns whose indexes are in ``left``."""
-    table = Table(box=None, pad_edge=False, header_style="dim", padding=(0, 1, 0, 0))
-    for index, (heading, *_) in enumerate(columns):
-        table.add_column(heading, justify="left" if index in left else "right", no_wrap=True)
-    for line in zip(*(cells for _, *cells in columns), strict=True):
-        table.add_row(*map(Text, line))
-    return table
 
 
 def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
     tenths = median(map(cost, runs))
     return "-" if tenths is None else _tenths(tenths)
-
-
-def shortened(settings: list[Column], width: int) -> list[Column]:
-    """Fits the setting columns into ``width`` by cutting out the middle of labels. Labels that then
-    look alike are numbered."""
-    widths = [max(map(len, column)) for column in settings]
-    while sum(widths) + len(widths) - 1 > width and max(widths) > 1:
-        widths[widths.index(max(widths))] -= 1
-    found = []
-    for column, room in zip(settings, widths, strict=True):
-        cut = {cell: _cut(cell, room) for cell in column}
-        if len(set(cut.values())) < len(cut):
-            cut = {it: _cut(f"{n}: {it}" if n else it, room) for n, it in enumerate(cut)}
-        found.append(tuple(cut[cell] for cell in column))
-    return found
-
-
-def _cut(text: str, width: int) -> str:
-    if len(text) <= width:
-        return text
-    return f"{text[: width // 2]}~{text[len(text) - (width - 1) // 2 :]}"
 
 
 def _verdict(runs: Sequence[RunRow]) -> str:
@@ -298,20 +280,20 @@ def verdict_of(row: RunRow) -> str:
     return max((row.verdict, *(HARMS[it] for it in row.money.harms)), key=VERDICTS.index)
 
 
-def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
+def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The value and count of failed, late and open money. Each cell has its setting's worst seed,
     because a median would hide a rare loss."""
     for outcome in MONEY:
         harmed = (row.money for runs in groups for row in runs if outcome in row.money.harms)
         assets = (line.asset for it in harmed for line in it.totals if line.part(outcome))
         for asset in dict.fromkeys(assets):
-            yield (outcome, *(_worst(runs, outcome, asset) for runs in groups))
+            yield ResultColumn(outcome, [_worst(runs, outcome, asset) for runs in groups])
 
 
-def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
+def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The value held up with the worst seed, and for how long, in each asset that has any."""
     for asset in _assets_with(HELD_UP, groups):
-        yield (METRICS[HELD_UP].label, *(_hold_up(runs, asset) for runs in groups))
+        yield ResultColumn(HELD_UP, [_hold_up(runs, asset) for runs in groups])
 
 
 def hold_up_note(rows: Sequence[RunRow]) -> str:
@@ -330,7 +312,7 @@ def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
     return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
 
 
-def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
+def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The mean delay if payments queue or liquidity varies. A queued payment is final at once, so
     no other column shows its wait for cash."""
     if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
@@ -339,14 +321,14 @@ def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     for asset in assets:
         suffix = f" ({asset})" if assets[1:] else ""
         delays = (median_figure(DELAY, runs, asset) for runs in groups)
-        yield (METRICS[DELAY].label, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
+        yield ResultColumn(DELAY, [f"{delay}{suffix}" if delay else "-" for delay in delays])
 
 
-def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
+def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The figures of urgent payments with the worst seed, in each asset that has such payments."""
     for asset in _assets_with("urgent_delay", groups):
         for name in URGENT_FIGURES:
-            yield (METRICS[name].label, *(_highest(name, runs, asset) for runs in groups))
+            yield ResultColumn(name, [_highest(name, runs, asset) for runs in groups])
 
 
 def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:

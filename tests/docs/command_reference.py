@@ -17,8 +17,7 @@ from tests.docs.listed_terms import constants, key_table, term_table
 
 def vary_results() -> str:
     """The sections on the printed table, the JSON and the CSV of ``run --vary``."""
-    labels = {metric.label for metric in METRICS.values()}
-    columns = {*variation_table.BRIEF, *variation_table.COSTS} - labels
+    columns = {*variation_table.BRIEF, *variation_table.COSTS} - METRICS.keys()
     tables = {
         "The printed table": term_table("column", variation_table.__doc__, columns),
         "Columns of the CSV": key_table("column", varying.cells),

@@ -16,8 +16,7 @@ FORMATTERS = ("support/text", "report/wording")
 LAYOUT = {
     "api/junit.py:to_xml": "puts a message on one line",
     "api/table.py:_cell": "puts a cell on one line",
-    "cli/variation_table.py:_split": "aligns the one column of words to the left",
-    "cli/variation_table.py:two_lines": "breaks a heading at a space",
+    "cli/columns.py:two_lines": "breaks a heading at a space",
     "dashboard/actions/browsing.py:page_of": "puts each sentence of a hint on its own line",
     "dashboard/panels/rows.py:_in_ascii": "replaces the letters that a terminal lacks",
     "report/drawing/figure_files.py:literal": "escapes a text for Matplotlib",
