@@ -306,6 +306,11 @@ class LineFault(Fault, frozen=True, kw_only=True):
         return BOTH_WAYS if self.node else several(self.to) or (EVERYBODY,)
 
 
+def is_picked_in_run(selector: str) -> bool:
+    """Whether the nodes of a selector are known only once its fault begins."""
+    return selector == "primary" or selector.startswith("random:")
+
+
 def several(ends: Ends) -> tuple[str, ...]:
     """Normalise one selector or a tuple of selectors to a tuple."""
     return (ends,) if isinstance(ends, str) else ends

@@ -14,6 +14,7 @@ from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
+from scenarios.faults.base import is_picked_in_run
 from scenarios.faults.clock import ClockFault
 from scenarios.faults.primitives import Pace, Step
 from scenarios.plan.newcomers import all_ledger_nodes
@@ -132,7 +133,7 @@ def is_foreseen(fault: Fault) -> bool:
         isinstance(fault, ClockFault)
         and fault.when is None
         and fault.every is None
-        and not any(name == "primary" or name.startswith("random:") for name in fault.selectors())
+        and not any(map(is_picked_in_run, fault.selectors()))
     )
 
 

@@ -42,7 +42,7 @@ from chainsim.checks.results import outcome_of
 from chainsim.checks.suite import CheckSuite
 from chainsim.processes.deployed.admissions import Admissions
 from chainsim.processes.deployed.diagnosis import checked_records
-from chainsim.processes.deployed.folder import Folder, Unusable, is_folder
+from chainsim.processes.deployed.folder import Folder, Unusable, is_folder, require_same_network
 from chainsim.processes.deployed.history import SILENT_US, History
 from chainsim.processes.deployed.intents import INTENTS, Intents
 from chainsim.processes.deployed.routine import first_real_day
@@ -319,8 +319,7 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
         inside = [] if is_folder(path) else filter(is_folder, sorted(path.glob("*")))
         for folder in map(Folder, list(inside) or [path]):
             first, twin = next(iter(found.values()), folder), found.setdefault(folder.id, folder)
-            if folder.spec.genesis.hash != first.spec.genesis.hash:
-                raise Unusable(f"{folder.path} and {first.path} belong to different networks")
+            require_same_network(folder, first)
             if not twin.path.samefile(folder.path):
                 raise Unusable(
                     f"{twin.path} and {folder.path} are both folders of {folder.id}: name only one"

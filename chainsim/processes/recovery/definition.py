@@ -11,7 +11,7 @@ from typing import Annotated, Final, Literal, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address
+from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address, require_same_network
 from chainsim.processes.files import Files, lock_exclusively, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
 from chainsim.support.stopping import signals_postponed
@@ -86,8 +86,7 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
         raise Unusable("--recover: name the folder of every surviving validator")
     first, ids = folders[0], [*(it.id for it in folders), *(it.id for it in members)]
     for folder in folders:
-        if folder.spec.genesis.hash != first.spec.genesis.hash:
-            raise Unusable(f"{folder.path} and {first.path} belong to different networks")
+        require_same_network(folder, first)
     if twice := sorted({id_ for id_ in ids if ids.count(id_) > 1}):
         raise Unusable(f"--recover names {', '.join(twice)} twice")
     if (out / SUCCESSOR).exists():

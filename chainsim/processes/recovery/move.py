@@ -25,6 +25,7 @@ from chainsim.processes.deployed.folder import (
     Unusable,
     address,
     is_folder,
+    require_empty,
 )
 from chainsim.processes.deployed.keys import generate
 from chainsim.processes.files import Files, replace_file, sync_path
@@ -57,8 +58,7 @@ def new_member(name: str, out: Path, place: str) -> Member:
     except msgspec.ValidationError:
         raise Unusable(f'--replace: expected a name like "pvara", got "{name}"') from None
     path = out / name
-    if path.exists() and any(path.iterdir()):
-        raise Unusable(f"{path} isn't empty, and keys are never overwritten: name another --out")
+    require_empty(path)
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
     member = Member(name, generate(path / PARTY_KEY), generate(path / NODE_KEY), place)
     replace_file(path / MEMBER, msgspec.json.format(msgspec.json.encode(member)))

@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 
 from chainsim.processes.deployed.deploy import deployable, sites_of
-from chainsim.processes.deployed.folder import NODE_KEY, PARTY_KEY, Unusable
+from chainsim.processes.deployed.folder import NODE_KEY, PARTY_KEY, Unusable, require_empty
 from chainsim.processes.deployed.keys import generate
 from chainsim.processes.files import replace_file, sync_path
 from chainsim.processes.recovery.definition import SUCCESSOR, Definition, Peer, define
@@ -35,8 +35,7 @@ def rehearse(
         raise Unusable(
             f"{run} is not a complete simulated run: name the surviving validators' folders"
         )
-    if out.exists() and any(out.iterdir()):
-        raise Unusable(f"{out} isn't empty, and keys are never overwritten: name another --out")
+    require_empty(out)
     simulation = build(scenario, Recorder(), further=recorded.further, baseline="unread")
     if simulation.run().digest != recorded.digest:
         raise Unusable(f"{run} can't be repeated exactly: run its scenario again")

@@ -22,7 +22,7 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.outcome.plain_words import longest_wait
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.moments import Clock
+from chainsim.support.text.moments import CLOCK_STEPS_S, Clock
 from scenarios.values.units import SECOND_US
 
 SIZE: Final = (10, 5.6)
@@ -33,7 +33,6 @@ MAX_SHADED: Final = 4
 """Limit on the faults shaded in a chart."""
 MIN_WAIT_S: Final = 0.01
 """Lower end of the logarithmic time axis; shorter waits are drawn there."""
-CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
 MAX_TICKS: Final = 7
 LABEL_WIDTH: Final = 50
 """Characters in a line of a run's label; a wider legend would leave no room for the chart."""

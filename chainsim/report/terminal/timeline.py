@@ -8,7 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.results.values.money.market import MAX_DETAILED_AUCTIONS
-from chainsim.support.text.moments import Clock, clock_of
+from chainsim.support.text.moments import CLOCK_STEPS_S, Clock, clock_of
 from chainsim.support.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
@@ -31,9 +31,7 @@ _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
 _STEPS_US: Final = tuple(
     mantissa * 10**exponent for exponent in range(3, 13) for mantissa in (1, 2, 5)
 )
-_CLOCK_STEPS_US: Final = tuple(
-    seconds * 1_000_000 for seconds in (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
-)
+_CLOCK_STEPS_US: Final = tuple(seconds * 1_000_000 for seconds in CLOCK_STEPS_S)
 _COLUMNS_PER_DATE: Final = len("2027-03-29 ")
 
 

@@ -34,7 +34,7 @@ from consensus.messages import Message
 from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
-from scenarios.faults.base import SENT, STAGE_ENDED
+from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
 from scenarios.validation.fault_budget import is_foreseen
@@ -196,7 +196,7 @@ class FaultScheduler:
             if isinstance(primitive, ENDS_PROCESSES)
             for selector in getattr(primitive, "nodes", (EVERYBODY,))
         }
-        if not any(it == "primary" or it.startswith("random:") for it in selectors):
+        if not any(map(is_picked_in_run, selectors)):
             targets = Selection(self._world, "").hosts(tuple(selectors))
             for host in self._world.validators:
                 host.promised.may_crash = host in targets or host.standby is not None

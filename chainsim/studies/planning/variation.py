@@ -147,6 +147,11 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
             return None
         return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
 
+    def value(self, name: str, asset: str = "") -> int | None:
+        """The value of ``figure``; None if it is unknown."""
+        figure = self.figure(name, asset)
+        return None if figure is None else figure.value
+
     @property
     def title(self) -> str:
         """The run's settings and seed."""

@@ -114,8 +114,7 @@ class Ranking:
 
     def value(self, row: RunRow, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""
-        figure = row.figure(self.figure, asset)
-        return None if figure is None else figure.value
+        return row.value(self.figure, asset)
 
     def is_lower_bound(self, row: RunRow, asset: str) -> bool:
         """Whether a run's cost may be higher than its ``value``."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -23,6 +23,9 @@ from scenarios.values.units import (
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
+
+CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
+"""The distances between the ticks of a time axis that give round clock times."""
 
 
 class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):

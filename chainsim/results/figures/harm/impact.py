@@ -156,7 +156,7 @@ def _is_own(
 
     Unsold bonds and late coupons are never the payer's own, so they always count as harm on others.
     """
-    step = row.plan.origin if row.plan.step is None else steps[row.plan.step]
+    step = row.plan.settling_request(steps)
     if step is None or step.plan is None:
         return False
     payer, payee = map(table.owner, row.sides(account))

@@ -186,7 +186,7 @@ def waits_for_orders(
         if last in behind or last in positions or steps[last].due_us in instants_us:
             behind.add(step.step)
     for row in table.rows:
-        held = row.plan.origin if row.plan.step is None else steps[row.plan.step]
+        held = row.plan.settling_request(steps)
         if not (row.blocked_by and held and held.plan and held.step in behind):
             continue
         blockers = {(order.type, order.authority) for order in row.blocked_by.values()}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
@@ -106,6 +106,10 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     def start_us(self) -> int | None:
         """The time from which a delay counts. The sequence of a list of verbs is no delay."""
         return None if self.at_us is None else max(self.at_us, self.step_start_us)
+
+    def settling_request(self, steps: Sequence[RequestRow]) -> RequestRow | None:
+        """The one among the plan's ``steps`` that was to settle it, or else its origin."""
+        return self.origin if self.step is None else steps[self.step]
 
 
 class Lateness(msgspec.Struct, frozen=True, gc=False):

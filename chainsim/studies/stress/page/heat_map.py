@@ -100,8 +100,7 @@ class HeatMap:
         panel.spines[:].set_visible(False)
 
     def _value(self, row: RunRow) -> int | None:
-        figure = row.figure(self._name, self._asset)
-        return None if figure is None else figure.value
+        return row.value(self._name, self._asset)
 
     def _is_zero(self, row: RunRow) -> bool:
         return self._value(row) == 0 and not self._ranking.is_lower_bound(row, self._asset)

@@ -29,6 +29,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
 from consensus.protocol import is_external
 from scenarios.faults import Fault
+from scenarios.faults.base import is_picked_in_run
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
 from scenarios.market.genesis import has_assets
@@ -122,6 +123,6 @@ def _fault_obstacle(fault: Fault) -> str:
         return "cuts links in only one direction"
     if fault.when is not None:
         return "begins at an event of the protocol"
-    if any(name == "primary" or name.startswith("random:") for name in fault.selectors()):
+    if any(map(is_picked_in_run, fault.selectors())):
         return "picks its target during the run"
     return ""
