@@ -41,7 +41,8 @@ class MessageRules(FaultOperations):
         ``types``, or ``type``, may be a function of a ``MessageRow``, as in
         ``drop(lambda m: m.sequence > 2)``. It is called once for each message and receiver that
         pass the other filters. A saved scenario lists its choices up to the test's end, so that
-        list holds only for this seed and these faults.
+        list holds only for this seed and these faults. The checks of liveness assume that it may
+        choose any message that passes the other filters, so give those too.
         """
         return self.mangle(types, drop=True, **fields)
 

@@ -21,6 +21,7 @@ from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of
+from scenarios.faults.network import Mangle
 from scenarios.support.rng import PPM
 from scenarios.syntax.toml_writer import inline, to_document
 
@@ -153,7 +154,10 @@ class Causes:
     def _quote(self, index: int) -> str:
         if index >= len(self._context.faults):  # injected while the run was watched
             return f"the {self._cluster.faults[index].kind} fault"
-        table = inline(to_document(self._context.faults[index], brief=True))
+        fault = self._context.faults[index]
+        if isinstance(fault, Mangle) and fault.picks is not None:  # a test lists them as it goes
+            return f"faults[{index}], which counts as hitting all messages that it may pick"
+        table = inline(to_document(fault, brief=True))
         return f"faults[{index}] = {shorten(table, QUOTE_LENGTH, placeholder=' ... }')}"
 
     def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:

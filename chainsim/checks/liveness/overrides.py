@@ -30,8 +30,8 @@ from chainsim.trace.records import VariantHandled
 from consensus.certificates import signed_by_member
 from consensus.common.core import Core
 from consensus.common.invariants import signs
-from consensus.effects import Broadcast, Send
-from consensus.events import Boot, Receive
+from consensus.effects import Broadcast, Effect, Send
+from consensus.events import Boot, Event, Receive
 from consensus.messages import Checkpoint, Message, Proposal, Status, Vote
 
 GRACE_INTERVALS: Final = 4
@@ -51,6 +51,8 @@ class Overrides(Rules):
         """The open omissions, by validator, duty and type of message."""
         self._passed: Final[dict[tuple[str, str, str], tuple[int, ...]]] = defaultdict(tuple)
         """The highest ``_place`` of a message that got through, under the same keys."""
+        self._unsent: Final[dict[tuple[str, str], list[Message]]] = defaultdict(list)
+        """By validator and type: what the shipped replica has made since such a message left."""
         self._last_us: Final[dict[str, int]] = {}
         """When each validator last had an event, and so a chance to clear its omissions."""
 
@@ -79,14 +81,15 @@ class Overrides(Rules):
         for step in record.shipped:
             if isinstance(step, Receive):
                 self._note_passed(node, TAKE, step.message)
-            elif isinstance(step, Send | Broadcast) and step.message.sender == node:
-                self._note_omitted(record, SEND, step.message)
-        for sent in record.effects:
-            if not isinstance(sent, Send | Broadcast) or sent.message.sender != node:
-                continue
-            # The shipped replica may itself send a message unsigned, or under an earlier key.
-            if sent in record.shipped or (sent.to and self._is_genuine(core, sent.message)):
-                self._note_passed(node, SEND, sent.message)
+            elif message := _own_message(node, step):
+                self._note_omitted(record, SEND, message)
+                self._unsent[node, message.TYPE].append(message)
+        for message in filter(None, (_own_message(node, effect) for effect in record.effects)):
+            unsent = self._unsent[node, message.TYPE]
+            # The shipped replica sends some messages unsigned, or under another key.
+            if message in unsent or self._is_genuine(core, message):
+                self._note_passed(node, SEND, message)
+                unsent.clear()
         # A crash loses what was put aside, and a validator that may not vote has no duties.
         if isinstance(event, Boot) or core.halted or not signs(core):
             self._omissions = {
@@ -128,6 +131,13 @@ class Overrides(Rules):
         if isinstance(message, Status):
             return view >= core.view and sequence >= core.executed
         return is_next
+
+
+def _own_message(node: str, step: Event | Effect) -> Message | None:
+    """The message of ``node`` that a step sends to at least one receiver, if there is one."""
+    if isinstance(step, Send | Broadcast) and step.to and step.message.sender == node:
+        return step.message
+    return None
 
 
 def _place(message: Message) -> tuple[int, ...]:

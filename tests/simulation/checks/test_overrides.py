@@ -96,6 +96,21 @@ def defers_to_next_event(replica, event, shipped, kind):
     return [effect for each in due for effect in shipped(each)]
 
 
+def batches_sends(replica, event, shipped, _kind):
+    if isinstance(event, TimerFired) and event.key == ("flush",):
+        sends, replica.kept = replica.kept, []
+        return sends
+    effects = []
+    for effect in shipped(event):
+        if not isinstance(effect, Send | Broadcast):
+            effects.append(effect)
+            continue
+        if not replica.kept:
+            effects.append(SetTimer(("flush",), 5_000))
+        replica.kept.append(effect)
+    return effects
+
+
 def routes_by_itself(replica, event, shipped, kind):
     if not is_message(event, kind):
         return shipped(event)
@@ -193,6 +208,7 @@ def test_validator_that_loses_a_type_of_message_or_timer_is_blamed(
         (discards_first, "new-view", "r3"),
         (discards_first, "prepare", ""),
         (defers_to_next_event, "commit", "r3"),
+        (batches_sends, "", ""),
         (routes_by_itself, "prepare", ""),
         (unicasts, "commit", ""),
     ],
@@ -204,7 +220,7 @@ def test_correct_override_passes(monkeypatch, protocol, plan):
 
 
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
-@pytest.mark.parametrize("override", [changes_nothing, discards_stale])
+@pytest.mark.parametrize("override", [changes_nothing, discards_stale, batches_sends])
 def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, override):
     monkeypatch.setattr(Overriding, "PLAN", (override, "", ""))
     base = load("explore-base", (f"consensus.protocol={__name__}:{protocol.__name__}",))

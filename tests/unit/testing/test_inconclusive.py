@@ -237,6 +237,15 @@ def test_a_stall_names_an_only_entry_node_that_has_stopped(cluster, fault, state
         c.settle(within="2s")
 
 
+def test_a_stall_does_not_quote_the_picks_of_a_function_as_empty(cluster):
+    c = cluster()
+    c.drop(lambda m: m.type == "commit")
+    c.submit("a")
+    c.run_for("30s")
+    with pytest.raises(CheckFailed, match=r"see faults\[0\], which counts as hitting all"):
+        c.check("liveness")
+
+
 def test_a_stall_does_not_blame_an_entry_node_that_runs(cluster):
     c = after_one_request(cluster)
     c.crash("r2", "r3")
