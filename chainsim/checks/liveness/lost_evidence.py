@@ -14,14 +14,17 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from chainsim.checks.base import Finding
+from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.overrides import GRACE_INTERVALS
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import Rules
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Accused, Arrived, NodeChanged
+from chainsim.trace.records import Accused, Arrived, NodeChanged, VariantHandled
 from consensus.certificates import signed_by_member
 from consensus.common.core import REPORTS_KEPT
+from consensus.events import Receive
 from consensus.messages import Checkpoint, Message, Prepare, Proposal, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -50,6 +53,9 @@ class _Receiver:
     conflicts: dict[VoteKey, int | None] = field(default_factory=dict)
     """The conflicts that it must report, each with the number of disk writes that must be durable
     before the trace shows the report. That number is None until the next message arrives."""
+    put_aside: dict[VoteKey, Finding | None] = field(default_factory=dict)
+    """The keys of the messages that a variant's ``handle`` has kept from the shipped one, each with
+    the finding that stands unless the variant passes such a message on later."""
 
 
 class LostEvidence(Rules):
@@ -75,7 +81,32 @@ class LostEvidence(Rules):
             self._recorder.subscribe(Arrived, self._on_arrived)
             self._recorder.subscribe(Accused, self._on_accused)
             self._recorder.subscribe(NodeChanged, self._on_process)
+            self._recorder.subscribe(VariantHandled, self._on_handled)
             self._recorder = None
+
+    def at_end(self, end: RunEnd) -> list[Finding]:
+        grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
+        first = dict(self._first)
+        for node, receiver in self._receivers.items():
+            for finding in filter(None, receiver.put_aside.values()):
+                if finding.at_us + grace_us < end.at_us:
+                    first.setdefault(node, finding)
+        return list(first.values())
+
+    def _on_handled(self, record: VariantHandled) -> None:
+        """Tell a variant that handles a vote a little later from one that discards it."""
+        receiver, event = self._receivers[record.node], record.event
+        taken = [step.message for step in record.shipped if isinstance(step, Receive)]
+        if isinstance(event, Receive) and event.message not in taken:
+            key = VoteKey.of(event.message)
+            if key in receiver.digests:
+                receiver.put_aside.setdefault(key, None)
+        for key in map(VoteKey.of, taken):
+            if key in receiver.put_aside:
+                # The replica may have left the view meanwhile, so its duty is no longer known.
+                del receiver.put_aside[key]
+                receiver.digests.pop(key, None)
+                receiver.conflicts.pop(key, None)
 
     def _on_process(self, record: NodeChanged) -> None:
         if record.state == "down":  # the votes of others are not written to disk
@@ -145,7 +176,10 @@ class LostEvidence(Rules):
                         "had signed, and did not report them"
                     )
                     finding = Finding(record.at_us, record.node, key.sequence, what, Failure.LAPSE)
-                    self._first.setdefault(record.node, finding)
+                    if key in receiver.put_aside:
+                        receiver.put_aside[key] = receiver.put_aside[key] or finding
+                    else:
+                        self._first.setdefault(record.node, finding)
 
 
 class LostRoundEvidence(LostEvidence):

@@ -7,6 +7,7 @@ from typing import ClassVar
 import pytest
 from msgspec.structs import replace
 
+from chainsim import Attack
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
@@ -109,6 +110,25 @@ def batches_sends(replica, event, shipped, _kind):
             effects.append(SetTimer(("flush",), 5_000))
         replica.kept.append(effect)
     return effects
+
+
+def batches_arrivals(replica, event, shipped, kind):
+    if isinstance(event, TimerFired) and event.key == ("drain",):
+        due, replica.kept = replica.kept, []
+        return [effect for each in due for effect in shipped(replace(each, now_us=event.now_us))]
+    if not is_message(event, kind):
+        return shipped(event)
+    replica.kept.append(event)
+    return [] if replica.kept[1:] else [SetTimer(("drain",), 30_000)]
+
+
+def discards_second_votes(replica, event, shipped, kind):
+    if is_message(event, kind):
+        place = event.message.sender, event.message.slot()
+        if place in replica.kept:
+            return []
+        replica.kept.append(place)
+    return shipped(event)
 
 
 def routes_by_itself(replica, event, shipped, kind):
@@ -226,6 +246,25 @@ def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, overr
     base = load("explore-base", (f"consensus.protocol={__name__}:{protocol.__name__}",))
     for seed in range(sized(1, 25)):
         assert run_scenario(drawn(base, "random", model_of(base), seed)).found == ()
+
+
+class VotesTwice(Attack):
+    def on_send(self, to, message):
+        self.send(to, message)
+        self.send(to, self.sign(message, digest=bytes(32)))
+
+
+@pytest.mark.parametrize(
+    ("override", "blamed"), [(batches_arrivals, set()), (discards_second_votes, {"r2"})]
+)
+def test_conflicting_votes_may_be_reported_late_but_not_discarded(monkeypatch, override, blamed):
+    monkeypatch.setattr(Overriding, "PLAN", (override, "prepare", "r2"))
+    c = cluster(4, protocol=PbftVariant)
+    c.byzantine("r3", VotesTwice, types=["prepare"])
+    c.submit("a")
+    c.run_for("2s")
+    findings = [finding for check in c.result().checks for finding in check.findings]
+    assert {finding.node for finding in findings} == blamed
 
 
 def test_raft_follower_that_discards_entries_is_blamed_for_lagging(monkeypatch):
