@@ -74,9 +74,9 @@ class Programme(Shown, frozen=True, kw_only=True):
     exchanges: tuple[Exchange, ...]
     """Every exchange, with the state of its ``licence``."""
     custody: tuple[Custody[Amount], ...]
-    """What each exchange keeps for investors, and each bank that keeps anything. A holding counts
-    at its account's custodian, even if its owner has moved on. A firm's own accounts don't
-    count."""
+    """The investors' assets in custody at each exchange, and at each bank that has any. A holding
+    counts at its account's custodian, even if its owner has moved to another. A firm's own accounts
+    don't count."""
 
     @property
     def limits(self) -> list[HolderLimit[Amount]]:

@@ -40,7 +40,7 @@ class SignedFact(msgspec.Struct, frozen=True, kw_only=True):
     epoch: int
     """The number of changes of the validator set since the genesis."""
     fact: Fact
-    """What is proven."""
+    """The statement about the ledger that the proof establishes."""
 
 
 def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:

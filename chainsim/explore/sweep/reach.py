@@ -15,7 +15,8 @@ _Key = TypeVar("_Key", int, Undirected)
 
 
 class Reach(msgspec.Struct, frozen=True, kw_only=True):
-    """How far the runs of the protocol alone got, and the lines of code that no run executed."""
+    """The coverage of a sweep: the progress of its runs without ledger and clients, and the lines
+    of code that no run executed."""
 
     runs_by_size: dict[int, int] = {}
     """The number of runs for each number of validators."""

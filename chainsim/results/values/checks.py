@@ -134,9 +134,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ok: bool
     """False if the expectation fails the run."""
     wanted: str
-    """What was expected; ``ignore`` for an ignored expectation."""
+    """The value that the scenario expects; ``ignore`` if it accepts any."""
     got: str
-    """What the run had."""
+    """The value that the run produced."""
     applicable: bool = True
     """False if the run can't show what is expected; ``ok`` is then vacuously true."""
     subject: Subject | None = None

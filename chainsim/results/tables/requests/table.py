@@ -35,7 +35,7 @@ from scenarios.verbs.spec import Leftover, Seat
 from scenarios.workload import Submission
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
-"""What has become of a request.
+"""The state of a request at the end of the run.
 
 - ``final``: Its client has the result.
 - ``open``: It still waits for a result.

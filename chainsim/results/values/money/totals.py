@@ -286,10 +286,10 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     missed_orders: int | msgspec.UnsetType = msgspec.UNSET
     """The number of orders that did not get into an offer which other orders filled."""
     impacts: tuple[Impact, ...] = ()
-    """What the faults cost in each ``asset``, with the ``count`` of rows and the value
-    ``still_open``. ``is_unsettled`` makes ``extra_liquidity`` a lower bound. ``per_usd_e4`` has the
-    units per US dollar, times 10,000. The home currency comes first; the list is empty without
-    ``expect.beside``."""
+    """The harm that the faults caused in each ``asset``, with the ``count`` of failed or late
+    settlements and the value ``still_open``. If ``is_unsettled`` is true, ``extra_liquidity`` is a
+    lower bound. ``per_usd_e4`` has the units per US dollar, times 10,000. The home currency comes
+    first; the list is empty without ``expect.beside``."""
     extension: Extension | msgspec.UnsetType = msgspec.UNSET
     """The extension of the day that was used or needed; set if rows were outstanding at a close. It
     has the ``kind``, and the longest ``allowed_us``, ``used_us`` and ``needed_us`` of any day,
