@@ -13,7 +13,7 @@ from chainsim import _packages
 
 _packages.check_on_first_use()
 
-__version__: Final = "0.17.0"
+__version__: Final = "0.18.0"
 
 __all__ = [
     "AsyncParty",
