@@ -16,6 +16,7 @@ _packages.check_on_first_use()
 __version__: Final = "0.18.0"
 
 __all__ = [
+    "Advice",
     "AsyncParty",
     "Attack",
     "AttackTest",
@@ -62,7 +63,7 @@ if TYPE_CHECKING:
     from chainsim.api.seats import Seats
     from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
-    from chainsim.support.advisories import ScenarioWarning
+    from chainsim.support.advisories import Advice, ScenarioWarning
     from chainsim.support.exit_codes import Refused
     from nodes.byzantine.users import Attack
     from scenarios.schema import Scenario
@@ -89,7 +90,7 @@ else:
         "Table": "chainsim.api.table",
         "Refused": "chainsim.support.exit_codes",
         "Scenario": "scenarios.schema",
-        "ScenarioWarning": "chainsim.support.advisories",
+        **dict.fromkeys(("Advice", "ScenarioWarning"), "chainsim.support.advisories"),
     }
 
     def __getattr__(name: str) -> object:

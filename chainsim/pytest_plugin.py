@@ -184,14 +184,14 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
         outcome.force_exception(ungrouped(outcome.excinfo[1]))
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_runtest_setup() -> None:
-    """Keeps ``-W error`` from raising a warning of the kit that ``pytest.warns`` passes on."""
-    if "chainsim.testing" in sys.modules:
-        from chainsim.support.advisories import Inconclusive, Untested, exempt_from_blanket_error
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_setup() -> Generator[None, Result[None], None]:
+    """Keeps ``-W error`` from raising a warning of chainsim that ``pytest.warns`` passes on."""
+    from chainsim.support.advisories import exempt_from_blanket_errors
 
-        exempt_from_blanket_error(Untested)
-        exempt_from_blanket_error(Inconclusive)
+    exempt_from_blanket_errors()
+    yield
+    exempt_from_blanket_errors()  # again, because a fixture may have added a filter
 
 
 @pytest.hookimpl(trylast=True)

@@ -1,6 +1,11 @@
 """Python warnings that a blanket ``-W error`` doesn't raise.
 
-Programs and tests that passed under that filter with an earlier release must still pass.
+Programs and tests that passed under that filter with an earlier release must still pass. So an
+``error`` filter applies to these classes only if it names them. Other filters apply as usual.
+
+Every warning that is new since 0.18.0 is issued as ``advise(Advice(text))``.
+
+The pytest plugin loads this module in any project, so loading it imports nothing else of chainsim.
 """
 
 from __future__ import annotations
@@ -10,8 +15,6 @@ import warnings
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, NamedTuple
-
-from scenarios.errors import Advisory
 
 _NOT_USERS: Final = ("chainsim.", "contextlib", "collections", "trio.")
 """The prefixes of the modules that can stand between a warning and the line that it is about."""
@@ -40,6 +43,14 @@ class Inconclusive(UserWarning):
     """A step of a test can't show what it seems to: ``check()`` claims progress in an unfinished
     run, a wait is for a milestone that the protocol doesn't report, fewer validators meet a
     ``count`` than it suggests, or ``waiting()`` asks a validator that is down."""
+
+
+class Advice(Warning):
+    """A scenario, test or protocol works, but deserves a second look. It is no ``UserWarning``,
+    and only a filter that names this class turns it into an error."""
+
+
+_CLASSES: Final = (ScenarioWarning, NoVerdict, MissedExpectation, Untested, Inconclusive, Advice)
 
 
 class Caller(NamedTuple):
@@ -80,9 +91,9 @@ def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
     try:
         warn()
     except category:
-        if _is_error_by_name(category):
-            raise
-        with warnings.catch_warnings(action="always"):
+        # Python doesn't tell which filter has raised it. One that names the class does so again.
+        with warnings.catch_warnings():
+            _exempt(category)
             warn()
 
 
@@ -92,23 +103,36 @@ def _filters() -> Any:
     return warnings.filters if of_context is None else of_context()
 
 
-def _is_error_by_name(category: type[Warning]) -> bool:
-    return any(rule[0] == "error" and rule[2] is category for rule in _filters())
+def _exempt(category: type[Warning]) -> None:
+    """Change the current filters, so that ``category`` skips the blanket ``error`` filters.
 
-
-def exempt_from_blanket_error(category: type[Warning]) -> None:
-    """Change the current filters, so that others can issue an advisory again without raising it."""
-    if _is_error_by_name(category):
-        return
+    The first filter that matches a warning decides. Those that cover the class are therefore
+    repeated in front, for this class alone and in their order. The blanket ones come last among
+    these, and show the warning instead of raising it.
+    """
     filters = _filters()
-    for position, rule in enumerate(filters):
-        if rule[0] == "error" and issubclass(category, rule[2]):
-            filters.insert(position, ("always", None, category, None, 0))
-            return
+    kept, softened = [], []
+    for action, message, covered, module, line in filters:
+        if not issubclass(category, covered):
+            continue
+        if action == "error" and covered is not category:
+            softened.append(("always", message, category, module, line))
+        else:
+            kept.append((action, message, category, module, line))
+    if softened:
+        filters[:0] = kept + softened
+
+
+def exempt_from_blanket_errors() -> None:
+    """Change the current filters, so that others can issue an advisory again without raising it."""
+    for category in _CLASSES:
+        _exempt(category)
 
 
 def warn_of_scenario(text: str) -> None:
     """Issue a warning of the loader as a Python warning."""
+    from scenarios.errors import Advisory
+
     if isinstance(text, Advisory):
         advise(ScenarioWarning(text))
     else:

@@ -28,7 +28,7 @@ from collections.abc import Iterable
 
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
-from chainsim.support.advisories import Inconclusive, MissedExpectation, NoVerdict, Untested
+from chainsim.support.advisories import Advice, Inconclusive, MissedExpectation, NoVerdict, Untested
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
@@ -39,6 +39,7 @@ from consensus.types import Quorum
 from scenarios.user_code.users_checks import Check
 
 __all__ = [
+    "Advice",
     "CheckFailed",
     "Cluster",
     "ClusterFailure",
