@@ -22,6 +22,7 @@ RULES_VERSIONS = {
     "a97a702": 9,  # 0.14.0
     "0bd4a0e": 9,  # 0.15.0
     "26b127c": 10,  # 0.16.0
+    "0b9e5db": 10,  # 0.17.0
 }
 """The latest version of the ledger's rules in each release, which its deployments use. A key is
 the release's commit, and the name of its folder."""

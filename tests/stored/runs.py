@@ -64,6 +64,11 @@ HELD = "held-1-8be59e30"
 LIMITED = "limited-1-ff236d7e"
 OVERTAKEN = "overtaken-1-0ebc502e"
 LOADED = "sandbox-1-50298c17"
+COUPONS = "coupons-1-e85a84b5"
+OFFERED = "offered-1-e865b2c2"
+OFFSET = "offset-1-2bea7a1b"
+PROBED = "sandbox-1-2a6bf717"
+FAILED_ALWAYS = "cluster-1-631852ac"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

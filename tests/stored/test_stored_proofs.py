@@ -17,7 +17,7 @@ from python_calamine import CalamineWorkbook
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import ADVISED, GOVERNED, LIMITED, MOVED, RUNS, VERBS, flat
+from tests.stored.runs import ADVISED, COUPONS, GOVERNED, LIMITED, MOVED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
@@ -27,6 +27,7 @@ SOURCES = {
     "a97a702": MOVED,
     "0bd4a0e": ADVISED,
     "26b127c": LIMITED,
+    "0b9e5db": COUPONS,
 }
 """The run from which each release made its samples."""
 PROOFS = {
@@ -37,6 +38,7 @@ PROOFS = {
     ("a97a702", "payment"): "reçu-1",
     ("0bd4a0e", "payment"): "reçu-2",
     ("26b127c", "payment"): "reçu-3",
+    ("0b9e5db", "payment"): "opłata-3",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
@@ -48,6 +50,8 @@ PAGES = {
     ("0bd4a0e", "programme"): "programme",
     ("26b127c", "programme"): "programme",
     ("26b127c", "investor"): "asia-fund",
+    ("0b9e5db", "series"): "BOND",
+    ("0b9e5db", "investor"): "oslo",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -143,7 +147,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c"])
+@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c", "0b9e5db"])
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
 ) -> None:
@@ -195,7 +199,7 @@ def csv_columns(folder: Path) -> dict[tuple[str, str], list[str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c"])
+@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c", "0b9e5db"])
 def test_a_stored_run_exports_every_column_of_its_released_tables(
     chainsim: Chainsim, run: str, commit: str
 ) -> None:

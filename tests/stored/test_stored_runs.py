@@ -17,7 +17,9 @@ version 9, the signed final state, and a fork under too small a quorum. ``a97a70
 candidates for a seat, travel data, former keys and root causes. ``0bd4a0e/`` has advisory limits, a
 lengthened run, a column of countries, held messages and ``change-view``. ``26b127c/`` has rules
 version 10 with limits on holders, stated cash accounts and entry nodes, races, and a load that the
-ledger can't keep up with. Stored samples never change; each release adds a folder.
+ledger can't keep up with. ``0b9e5db/`` has overtaken orders, late refunds, an order that offsets a
+missed one, a load test with a probe, and the saved run of a failed ``always``. Stored samples never
+change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -48,6 +50,7 @@ from tests.stored.runs import (
     EXTENDED,
     EXTERNAL,
     EXTERNALS,
+    FAILED_ALWAYS,
     FORK,
     FRIDAY,
     GOVERNED,
@@ -63,6 +66,7 @@ from tests.stored.runs import (
     OVERSEAS,
     OWN_CHECK,
     PAXOS,
+    PROBED,
     QUIET,
     RAFT,
     REAL,
@@ -90,6 +94,7 @@ FORKED = (
     EXTERNAL,
     PAXOS,
     NODE,
+    PROBED,
     BOND_FORK,
     MIXED,
     SPENT_TWICE,
@@ -331,7 +336,8 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
-    earlier_rules |= dict.fromkeys((SMALL_QUORUM, LOADED), 8)
+    earlier_rules[FAILED_ALWAYS] = 4
+    earlier_rules |= dict.fromkeys((SMALL_QUORUM, LOADED, PROBED), 8)
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
     earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK, LICENSOR), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])

@@ -14,6 +14,7 @@ from scenarios.loader import load
 from tests.stored.releases import STORED
 from tests.stored.runs import (
     ADVISED,
+    COUPONS,
     GOVERNED,
     HELD,
     LIMITED,
@@ -145,7 +146,13 @@ def test_released_faults_keep_their_nodes_their_rejected_votes_and_their_root_ca
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "kept"),
-    [(ADVISED, "0.15.0"), (HELD, "0.14.0"), (LIMITED, None), (OVERTAKEN, "0.15.0")],
+    [
+        (ADVISED, "0.15.0"),
+        (HELD, "0.14.0"),
+        (LIMITED, None),
+        (OVERTAKEN, "0.15.0"),
+        (COUPONS, None),
+    ],
 )
 def test_a_run_since_0_15_0_repeats_its_digest_under_the_release_that_it_ran_as(
     name: str, kept: str | None

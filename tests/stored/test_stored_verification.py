@@ -35,6 +35,11 @@ COMPLETE = (
     runs.LIMITED,
     runs.OVERTAKEN,
     runs.LOADED,
+    runs.COUPONS,
+    runs.OFFERED,
+    runs.OFFSET,
+    runs.PROBED,
+    runs.FAILED_ALWAYS,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]

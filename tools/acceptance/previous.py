@@ -43,6 +43,7 @@ RELEASES: Final = {
     "0.14.0": "a97a702",
     "0.15.0": "0bd4a0e",
     "0.16.0": "26b127c",
+    "0.17.0": "0b9e5db",
 }
 """The releases whose markets and finds are compared."""
 MARKETS: Final = 200
