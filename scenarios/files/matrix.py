@@ -3,6 +3,8 @@
 Published tables mark a pair that was not measured with a blank, a dash, "n/a", 0 or -1. Such a pair
 is left out; validation reports it only if the scenario has nodes in both cities.
 
+The header of a square table may lack the corner cell above the rows' names.
+
 A city's latency to itself applies between its nodes and clients. Names of cities match in any
 letter case. A client whose city isn't in the matrix is placed in the city of the first validator.
 """
@@ -85,7 +87,7 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
         _unwrapped(replace(it, rows=tuple(r for r in it.rows if r.line not in skipped)), options)
         for it in sheets
     ]
-    sheets = _split_at_spaces(sheets[0]) or sheets
+    sheets = [_with_corner(sheet) for sheet in _split_at_spaces(sheets[0]) or sheets]
     short = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
     _refuse_bare(short)
     squares = [it for sheet in short if (it := _square(sheet) or _unnamed(sheet))]
@@ -134,9 +136,36 @@ def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
         for it in rows
     ]
     notes = (it for it in sheet.rows if it.line and it.text.startswith("#"))
-    widths = {len(it.cells) for it in rows}
+    widths = {len(row.cells) for row in _with_corner(Sheet(sheet.name, tuple(rows), " ")).rows}
     ordered = tuple(sorted((*rows, *notes), key=lambda it: it.line))
     return [Sheet(sheet.name, ordered, " ")] if len(widths) == 1 and min(widths) > 1 else []
+
+
+def _with_corner(sheet: Sheet) -> Sheet:
+    """Insert the empty corner cell of a square table whose header begins with a city. Without
+    it, each name would stand above the latencies of the city before it."""
+    for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
+        if _lacks_corner(row, sheet.rows[index + 1 : index + 1 + MAX_COLUMNS]):
+            header = replace(row, cells=("", *row.cells))
+            return replace(sheet, rows=(*sheet.rows[:index], header, *sheet.rows[index + 1 :]))
+    return sheet
+
+
+def _lacks_corner(header: SheetRow, below: Iterable[SheetRow]) -> bool:
+    """Whether a row has only cities, of which the first stands above the names of the rows."""
+    names = _names(header, -1)
+    if 0 not in names or len(names) < sum(cell != "" for cell in header.cells):
+        return False
+    first, *others = map(words, names.values())
+    labels = {words(row.cells[0]) for row in below if _may_be_row_of_square(row)}
+    return first in labels and first not in others and not labels.isdisjoint(others)
+
+
+def _may_be_row_of_square(row: SheetRow) -> bool:
+    """Whether no second city follows the first cell, as it would in a list of pairs."""
+    if len(row.cells) < 2:
+        return bool(row.cells)
+    return not _has_names([str(row.cells[1])])
 
 
 def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:

@@ -258,3 +258,21 @@ def test_order_of_unnamed_rows_is_asked_and_repeated_cities_are_numbered() -> No
     scenario = loaded("square", text, 'FILE.row_order="as-columns"', 'FILE.measured="one-way"')
     times = {(it.from_, it.to): it.ms for it in scenario.network.latency.pairs}
     assert (times["Rome", "Oslo"], times["US (2)", "Rome"]) == (41, 86)
+
+
+@pytest.mark.parametrize("separator", [",", ";", "\t", " "])
+@pytest.mark.parametrize(
+    "rows",
+    [
+        ["a 2 121 58", "b 121 3 164", "c 58 164 2"],
+        ["c 58 164 2", "a 2 121 58", "b 121 3 164"],
+        ["a - - -", "b 121 - -", "c 58 164 -"],
+    ],
+    ids=["full", "reordered", "triangle"],
+)
+def test_a_header_without_its_corner_cell_is_read_like_one_with_it(tmp_path, rows, separator):
+    def latencies(header):
+        content = "".join(f"{row}\n" for row in (header, *rows)).replace(" ", separator)
+        return with_matrix(tmp_path, content, "a", "b", "c", "a").network.latency
+
+    assert latencies("a b c") == latencies("city a b c")
