@@ -62,6 +62,15 @@ class Advisory(str):
     and the test kit issue it as a ``ScenarioWarning``, which a blanket filter doesn't raise."""
 
 
+class AdviceText(str):
+    """Advice on a valid scenario: the type of every warning that is new since release 0.17.0.
+
+    The command line prints it like any warning, and Python callers get it as ``Advice``. Unlike
+    the older warnings, it can't fail a program that passed before: it is never stored in a
+    scenario or in ``Run.warnings``, and no exit code depends on it.
+    """
+
+
 class WithRemedy(ValueError):
     """An invalid value whose message says what to do."""
 

@@ -131,9 +131,11 @@ def exempt_from_blanket_errors() -> None:
 
 def warn_of_scenario(text: str) -> None:
     """Issue a warning of the loader as a Python warning."""
-    from scenarios.errors import Advisory
+    from scenarios.errors import AdviceText, Advisory
 
-    if isinstance(text, Advisory):
+    if isinstance(text, AdviceText):
+        advise(Advice(text))
+    elif isinstance(text, Advisory):
         advise(ScenarioWarning(text))
     else:
         warn(text)

@@ -60,7 +60,7 @@ class ShortForms:
     def written_path(self, path: str) -> str:
         """The path in the file of the value that is now at ``path``; also in a warning."""
         written = _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
-        return type(path)(written)  # An ``Advisory`` stays one.
+        return type(path)(written)  # A warning keeps its class.
 
     def move_steps(self) -> None:
         """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.

@@ -59,6 +59,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Token -> its decimal places."""
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
+    recommendations: list[str] = []
+    """Advice that the loader reports apart from this summary, each as an ``AdviceText``."""
     cautions: dict[str, tuple[date, ...]] = {}
     """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
     run_warnings: list[str] = []
@@ -86,9 +88,15 @@ class FileSummary(msgspec.Struct, kw_only=True):
         self.warn(text + self.advice.ending(text, setting))
 
     def warn(self, text: str) -> None:
-        """Add a warning, unless it is there already."""
+        """Add a warning, unless it is there already. It enters ``Run.warnings``, on which programs
+        rely, so a new doubt about a file that used to load belongs in ``recommend``."""
         if text not in self.warnings:
             self.warnings.append(text)
+
+    def recommend(self, text: str) -> None:
+        """Add advice on the file, unless it is there already."""
+        if text not in self.recommendations:
+            self.recommendations.append(text)
 
     def propose(self, proposal: Proposal) -> None:
         """Add a proposal, unless it is there already."""

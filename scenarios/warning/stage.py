@@ -1,4 +1,9 @@
-"""The stage that warns: it reports the options' notes, the data files and ``WARNINGS``."""
+"""The stage that warns: it reports the options' notes, the data files and ``WARNINGS``.
+
+A new rule in ``WARNINGS`` yields ``AdviceText``, and a reader of data files gives new advice with
+``FileSummary.recommend``. Plain strings and ``Advisory`` are the warnings of earlier releases,
+which users may treat as errors.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +13,7 @@ from typing import Final
 from scenarios.checking.misleading import price_warnings
 from scenarios.checking.stage import Valid
 from scenarios.converting import lengthening, older_schemas
-from scenarios.errors import Advisory
+from scenarios.errors import AdviceText, Advisory, printable
 from scenarios.faults.network import Link
 from scenarios.files.summary import FileSummary, Report
 from scenarios.plan.context import cheap_context
@@ -59,6 +64,8 @@ def warn(valid: Valid, report: Report) -> None:
     report_as_written(data_files.warnings_after(0))
     for count, summary in enumerate(data_files.summaries, start=1):
         report(summary)
+        for text in summary.recommendations:
+            report(AdviceText(printable(f"{summary.file}: {text}")))
         report_as_written(data_files.warnings_after(count))
     report_as_written(warnings)
 

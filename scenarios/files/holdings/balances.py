@@ -98,7 +98,8 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     holders.question_conflicts()
     owners = [holders.owner_of(it["account"]) for it in rows]
     place_holders(owners, found, options)
-    assign_countries(owners, {*holders.owners, *holders.custodians}, found, options)
+    created = {*holders.owners, *holders.custodians}
+    assign_countries(owners, created, found, options, is_export=is_export)
     check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:

@@ -4,6 +4,9 @@ Releases up to 0.14.0 had no such column, and loaded a file with one only if it 
 a file must keep its result, so its header alone maps the column only where those releases refused
 the file. In all other cases, the file's summary says how to have the column read.
 
+A party that already has a country keeps it, so that a scenario can ask what would happen if a
+holder in a register lived elsewhere.
+
 A blank cell takes ``genesis.country``, if that is set. Otherwise, as with "N/A" or "#N/A", a new
 holder's country is unknown. ``where`` compares spellings, not countries, so "Poland" doesn't select
 "PL".
@@ -11,6 +14,7 @@ holder's country is unknown. ``where`` compares spellings, not countries, so "Po
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection
 from typing import Final
@@ -18,7 +22,12 @@ from typing import Final
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import nearest, quoted
 from scenarios.files import names
-from scenarios.files.locales.country_names import country_code, english_names, possible_countries
+from scenarios.files.locales.country_names import (
+    country_code,
+    english_names,
+    is_punctuated_code,
+    possible_countries,
+)
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import ERRORS, CellEntry, Column, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, same, words
@@ -30,6 +39,7 @@ _HEADERS: Final = (
 )  # fmt: skip
 """The headers of a column of countries, in order of preference. A nationality is no residence."""
 _NAMIBIA: Final = "NA"
+_EXPORTED_CODE: Final = re.compile("[A-Z]{2}")
 _LONGEST_CODE: Final = 3
 _MAX_COUNTRIES: Final = 50
 """The maximum number of countries that a summary or an error lists."""
@@ -52,17 +62,23 @@ def _selects_rows(header: str, options: Reading) -> bool:
 
 
 def assign_countries(
-    holders: list[str], created: Collection[str], table: Table, options: Reading
+    holders: list[str],
+    created: Collection[str],
+    table: Table,
+    options: Reading,
+    *,
+    is_export: bool = False,
 ) -> None:
     """Give each record's holder the record's country. ``created`` has the parties that this file
-    added. Raises ``FileError`` for an unknown country, and for a holder with two."""
+    added, and ``is_export`` says that chainsim wrote it. Raises ``FileError`` for an unknown
+    country, and for a holder to which the file gives two."""
     if "country" not in table.headers:
         _advise_on_unread(table, options)
     if not table.column("country"):
         return
     directory = options.directory
-    codes = _codes(table, options)
-    countries = _stated_countries(holders, table, codes, options)
+    codes = _codes(table, options, is_export=is_export)
+    countries = _stated_countries(holders, table, codes, options, is_export=is_export)
     default = codes.get(options.defaults.get("country", ""), UNKNOWN_COUNTRY)
     first_lines: dict[str, int] = {}
     for holder, record in zip(holders, table.records, strict=True):
@@ -79,24 +95,30 @@ def assign_countries(
 
 
 def _stated_countries(
-    holders: list[str], table: Table, codes: dict[str, str], options: Reading
+    holders: list[str], table: Table, codes: dict[str, str], options: Reading, *, is_export: bool
 ) -> dict[str, str]:
     """The countries that the cells give to parties without one. Raises ``FileError``."""
     directory = options.directory
     countries: dict[str, str] = {}
     lines: dict[str, int] = {}
+    overruled: dict[str, str] = {}
     for holder, record in zip(holders, table.records, strict=True):
         cell = record.cells.get("country")
         if cell is None or not cell.line or codes[cell.text] == UNKNOWN_COUNTRY:
             continue
         code = codes[cell.text]
-        earlier = countries.get(holder) or directory.country_of(holder)
+        if own := directory.country_of(holder):
+            if own != code:
+                overruled.setdefault(holder, f"{holder} has {own}, not {code} (line {cell.line})")
+            continue
+        if is_export and holder not in directory.parties:
+            continue  # An export states even the default country of a crowd's investors.
+        earlier = countries.get(holder)
         if earlier == code:
             continue
         if earlier:
-            place = f"on line {lines[holder]}" if holder in lines else "elsewhere in the scenario"
-            text = f"{quoted(holder)} has the country {code}, but {earlier} {place}; "
-            text += "give each holder one country"
+            text = f"{quoted(holder)} has the country {code}, but {earlier} on line {lines[holder]}"
+            text += "; give each holder one country"
             raise FileError(text, cell.line, cell.column, Remedy.STATED)
         if holder not in directory.parties:
             text = f"{quoted(holder)} is not in genesis.parties; for the investors of a crowd, "
@@ -104,10 +126,13 @@ def _stated_countries(
             raise FileError(text, cell.line, cell.column, Remedy.STATED)
         countries[holder] = code
         lines[holder] = cell.line
+    if overruled:
+        conflicts = listed(overruled.values())
+        options.summary.recommend(f"the scenario's countries override this file's: {conflicts}")
     return countries
 
 
-def _codes(table: Table, options: Reading) -> dict[str, str]:
+def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]:
     """Map the texts of the column and its default to codes. Raises ``OptionNeeded`` with all
     the texts that are neither a country nor a placeholder."""
     cells = table.column("country")
@@ -115,11 +140,14 @@ def _codes(table: Table, options: Reading) -> dict[str, str]:
         cells.append(CellEntry(default, 0, 0))
     codes: dict[str, str] = {}
     unknown: dict[str, CellEntry] = {}
+    guessed: list[CellEntry] = []
     for cell in cells:
         if cell.text in codes or cell.text in unknown:
             continue
         name = _country_text(cell, options)
-        if name.upper() == _NAMIBIA:
+        if is_export and _EXPORTED_CODE.fullmatch(name):
+            codes[cell.text] = name  # A ledger accepts any two capitals, and "NA" is no mark there.
+        elif name.upper() == _NAMIBIA:
             codes[cell.text] = _NAMIBIA
             if cell.line and cell.text not in options.names:
                 cause = f"{quoted(name)} is read as Namibia"
@@ -129,11 +157,28 @@ def _codes(table: Table, options: Reading) -> dict[str, str]:
             codes[cell.text] = UNKNOWN_COUNTRY
         elif code := country_code(name):
             codes[cell.text] = code
+            if is_punctuated_code(name):
+                guessed.append(cell)
         else:
             unknown[cell.text] = cell
     if unknown:
         raise _unknown_countries(list(unknown.values()), options)
+    if guessed:
+        _advise_on_guesses(guessed, codes, options)
     return codes
+
+
+def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: Reading) -> None:
+    """Say in one warning how the cells were read that are codes only without their punctuation."""
+    readings = []
+    for cell in cells:
+        code = codes[cell.text]
+        country = f"{english_names()[code]} ({code})"
+        place = f"line {cell.line}, column {cell.column}" if cell.line else "defaults.country"
+        readings.append(f"{quoted(cell.text)} ({place}) is read as {country}")
+    text = f"{listed(readings, _MAX_COUNTRIES)}; to confirm that, or to put in another code"
+    setting = {"names": {cell.text: codes[cell.text] for cell in cells[:_MAX_COUNTRIES]}}
+    options.summary.recommend(text + options.summary.advice.ending(text, setting))
 
 
 def _country_text(cell: CellEntry, options: Reading) -> str:

@@ -4,6 +4,7 @@ The first of these rules that applies decides:
 
 1. A usual abbreviation such as "U.K." gives its country.
 2. A code in capitals or in small letters gives its country, also with punctuation, as in "(DE)".
+   The reader then says how it has read the cell (``is_punctuated_code``).
 3. A name is looked up with its accents, and then without them. It gives its country unless it can
    mean another too in any other language.
 4. A code in mixed case, such as "Pak.", gives its country unless it is also another's name. So
@@ -75,6 +76,14 @@ def country_code(text: str) -> str | None:
     """The two-letter code of the country that a text means; None if it means none, or several."""
     codes = possible_countries(text)
     return codes[0] if len(codes) == 1 else None
+
+
+def is_punctuated_code(text: str) -> bool:
+    """Whether a text is a code only without its punctuation. That reading is a guess: "T.C." spells
+    the code of the Turks and Caicos Islands, but usually stands for Türkiye."""
+    text = unicodedata.normalize("NFKC", text).strip()
+    short = _short_letters(text)
+    return short != text and short.upper() in _codes() and short.upper() not in _ABBREVIATIONS
 
 
 def possible_countries(text: str) -> list[str]:

@@ -197,10 +197,39 @@ def test_a_holder_with_two_countries_is_refused_with_both_rows():
     assert 't.csv, line 5, column 4: "oak" has the country FR, but DE on line 2' in refusal(text)
 
 
-def test_a_row_that_contradicts_the_scenario_is_refused():
+def test_the_country_that_the_scenario_gives_a_party_overrides_that_of_a_row():
     text = "Account,Amount,Country\nexchange-a/cash,5,{}\n"
-    assert "but AE elsewhere in the scenario" in refusal(text.format("PK"))
-    assert "holders by country: AE (1)" in load(text.format("UAE"))[1]
+    genesis, said = load(text.format("PK"))
+    assert {party.id: party.country for party in genesis.parties}["exchange-a"] == "AE"
+    assert "exchange-a has AE, not PK (line 2)" in said
+    assert "override" not in load(text.format("UAE"))[1]
+
+
+@pytest.mark.parametrize("code", ["NA", "UK", "XX"])
+def test_an_exported_country_is_read_as_the_ledger_had_it(code):
+    text = f"account,owner,asset,partition,amount,country\noak/cash,oak,PKR,free,5,{code}\n"
+    assert countries(text, defaults={"custodian": "bank-a"}) == [code]
+
+
+def test_an_export_loads_although_it_states_the_default_country_of_a_crowd():
+    crowd = 'genesis.crowds=[{ id = "s", count = 2, investors = true, custodian = "bank-a" }]'
+    text = "account,asset,partition,amount,country\ns/00001,PKR,free,5,PK\n"
+    assert "default country: s-00001 (line 2)" in load(text, crowd)[1]
+
+
+@BOTH_KINDS
+@pytest.mark.parametrize(("cell", "code"), [("T.C.", "TC"), ("(DE)", "DE"), ("C.H.E.", "CH")])
+def test_a_code_with_punctuation_loads_with_one_warning_until_it_is_confirmed(table, cell, code):
+    text = table.format(cell, cell)
+    assert countries(text) == [code, code]
+    [warning] = [line for line in load(text)[1].splitlines() if "is read as" in line]
+    assert f'"{cell}" (line 2, column' in warning
+    assert f"{english_names()[code]} ({code})" in warning
+    assert "is read as" not in load(text, names={cell: code})[1]
+
+
+def test_a_plain_code_or_a_usual_abbreviation_gets_no_warning():
+    assert "is read as" not in load(REGISTER.format("de", "U.S.A."))[1]
 
 
 def test_the_country_of_an_investor_in_a_crowd_must_be_that_of_the_crowd():

@@ -1,0 +1,53 @@
+"""The way of new advice on a scenario to the command line, the Python API and the test kit."""
+
+from __future__ import annotations
+
+import warnings
+
+import pytest
+
+from chainsim import run
+from chainsim.support.advisories import Advice
+from chainsim.testing import cluster
+
+SCENARIO = """
+schema = 6
+name = "market"
+duration = "2s"
+validators = 4
+consensus.signatures = "fast"
+[genesis]
+include = "none"
+currencies = ["TRY"]
+parties = [{ id = "bank", role = "bank" }]
+balances = { file = "table.csv", defaults = { custodian = "bank" } }
+"""
+
+
+@pytest.fixture
+def market(tmp_path, monkeypatch):
+    """A scenario file whose register gets advice."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "table.csv").write_text("Holder,Country,Asset,Amount\nOak,T.C.,TRY,15\n")
+    (tmp_path / "market.toml").write_text(SCENARIO)
+    return "market.toml"
+
+
+def test_a_run_gives_advice_once_under_a_blanket_error_filter_and_does_not_store_it(market):
+    with warnings.catch_warnings(record=True, action="error") as caught:
+        result = run(market)
+    assert [(each.category, each.filename) for each in caught] == [(Advice, __file__)]
+    assert not result.warnings
+
+
+def test_a_cluster_gives_advice_under_a_blanket_error_filter(market):
+    with warnings.catch_warnings(record=True, action="error") as caught:
+        cluster(scenario=market)
+    assert [each.category for each in caught] == [Advice]
+
+
+def test_the_command_line_prints_advice_once_and_passes_even_if_strict(market, chainsim):
+    done = chainsim("run", market, "--vary", "seed=1,2", "--strict", "--jobs", "1", "--json")
+    assert done.returncode == 0
+    assert done.stderr.count('warning: market.toml: table.csv: "T.C."') == 1
+    assert "T.C." not in done.stdout
