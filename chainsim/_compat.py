@@ -42,7 +42,7 @@ MOVED: Final = {
     **moved_into("report.replay", "messages observed recording timeline workload"),
     **moved_into("report.wording", "story summary"),
     **moved_into("report.wording", "business names", source=_STORY),
-    **moved_into("report.wording.network", "fork nodes quorum schedule steady_load"),
+    **moved_into("report.wording.network", "fork quorum schedule steady_load"),
     **moved_into("report.wording.network", "faults permissions targets", source=_STORY),
     **moved_into("report.wording.outcome", "complaints verdict"),
     **moved_into("report.wording.outcome", "alarms recovery steps", source=_STORY),

@@ -5,6 +5,8 @@ A new release writes these samples into its folder:
 - ``names.txt``: ``python -m tests.stored.contract``: commands, options, fields and signatures.
 - ``outputs.json``: ``python -m tests.stored.outputs``: the fields of ``--json`` and CSV output, and
   the API's attributes and table columns.
+- ``attributes.json``: ``attributes.py``, as its docstring says: the attributes of the API's
+  results, at any depth. Releases since 0.3.0, the first with ``chainsim.run``, have one.
 - ``deployment-*.tar.xz``: ``python -m tests.stored.deployment FOLDER``: deployments without their
   key files, with block archives, intents, request files and a successor definition.
 - ``scenarios.tar.xz``: the shipped scenarios, regressions and examples.
@@ -20,7 +22,7 @@ A new release writes these samples into its folder:
 - ``*-proof.json``, ``genesis.json``, ``*-verified.json``, ``*-shown.json``: ``chainsim show``,
   ``export`` and ``verify`` on a stored run; ``command.txt`` has the commands.
 - ``saved-from-test.toml``: the scenario that the pytest plugin saved for the failing test in
-  ``saving_test.py.txt``.
+  ``saving_test.py.txt``. Likewise, ``always.py.txt`` saved the run folder ``cluster-*/``.
 - ``*.xlsx``, ``tables/``: ``chainsim export`` of a stored run.
 - ``failed-sweep/``: the journal of an ``explore`` with failures, whose outcomes it stores.
 - ``passed-sweep/``: ``explore`` without a failure, if ``sweep/`` has no passed seed for

@@ -23,7 +23,6 @@ from chainsim.report.comparison.compared_settings import ABSENT, aligned
 from chainsim.report.comparison.comparison_words import change_between, in_words
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.network.fork import side
-from chainsim.report.wording.network.nodes import came_and_went
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.variants.settings import Settings
@@ -298,7 +297,7 @@ def _validators(summary: RunSummary) -> dict[str, str]:
         node.id: (f"height {node.height}, view {node.view}" if node.up else "")
         + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
         + ("" if node.active or not node.up else ", changing view")
-        + (f", {came_and_went(node)}" if came_and_went(node) else "")
+        + (f", {node.came_and_went}" if node.came_and_went else "")
         + (f", {side(summary, node)}" if summary.fork and node.up else "")
         for node in (*summary.nodes, *summary.observers)
     }

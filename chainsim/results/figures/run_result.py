@@ -100,6 +100,11 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return held_back(self.scenario, tables.requests, tables.settlements)
 
     @property
+    def has_untested_order(self) -> bool:
+        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        return self.held_back is not None and self.held_back.leaves_order_untested
+
+    @property
     def ok(self) -> bool:
         """Whether all checks and expectations pass, or fail as the scenario expects."""
         return self.exit_code == ExitCode.OK

@@ -66,7 +66,7 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
-        "untested-order": run.held_back is not None and run.held_back.leaves_order_untested,
+        "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
         "untested-faults": bool(untested_faults(run)),

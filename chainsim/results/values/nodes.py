@@ -8,7 +8,8 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.quantities import plural
 from nodes.touched import Deeds
 
 
@@ -51,6 +52,17 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def removed(self) -> bool:
         return bool(self.terms) and self.terms[-1].until_height is not None
+
+    @property
+    def came_and_went(self) -> str:
+        """Text saying when the validator joined or left; empty if it did neither."""
+        words = []
+        for term in self.terms:
+            if term.from_height > 1:
+                words.append(f"joined at height {term.from_height}")
+            if term.until_height is not None:
+                words.append(f"left after height {term.until_height}")
+        return ", ".join(words)
 
     def lag(self, validators: Iterable[NodeLine]) -> int:
         """The number of blocks by which this node ends behind the highest of ``validators``."""
@@ -209,7 +221,55 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
         return f"{kind}: {self.who}" if self.who else kind
 
+    @property
+    def at_standbys(self) -> str:
+        """A remark to follow a phrase on the fault, if it hit any standby site; else empty."""
+        count = len(set(self.standbys or ()).intersection(self.nodes))
+        if not count:
+            return ""
+        return " (standby sites included)" if count > 1 else " (standby site included)"
+
+    @property
+    def censorship(self) -> str:
+        """The censored requests by type and sender: ``censored 2 requests: 2 BID of bank-a``.
+        The text is empty if the fault is no censorship, or had no effect."""
+        if self.censored is msgspec.UNSET or self.nothing:
+            return ""
+        by_type: dict[str, list[Censored]] = {}
+        for entry in self.censored:
+            by_type.setdefault(entry.type, []).append(entry)
+        parts = []
+        for type_, entries in by_type.items():
+            count = sum(entry.count for entry in entries)
+            parts.append(f"{count:,} {type_} of {names(entry.party for entry in entries)}")
+        total = sum(entry.count for entry in self.censored)
+        if not total:
+            return "censored no planned request"
+        return f"censored {plural(total, 'request')}: {'; '.join(parts)}"
+
+    def what_each_did(self, clock: Clock) -> list[str]:
+        """A line for each Byzantine validator; none if ``no_effect`` says it all."""
+        if self.no_effect:
+            return []
+        refusers = self.refusers or ()
+        # A refusal is an act of the whole coalition, so none of its members was idle.
+        told = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
+        lines = [_shown_deeds(deeds, clock) for deeds in told]
+        return lines + [f"{node}: refused to sign a removal" for node in refusers]
+
     def period(self, clock: Clock) -> tuple[str, str]:
         """The start and end, formatted for display."""
         until = "the end" if self.until_us is None else clock.at(self.until_us)
         return (clock.at(self.from_us), until) if self.began else ("never", "")
+
+
+def _shown_deeds(deeds: Deeds, clock: Clock) -> str:
+    """Describe a Byzantine validator's acts, as in ``v0: 3 withheld messages from 1.3 s``."""
+    parts = [deeds.no_attack] if deeds.no_attack else []
+    if deeds.first_us is not None:
+        counts = (
+            plural(count, "ignored request" if act == "ignored" else f"{act} message")
+            for act, count in deeds.counts.items()
+        )
+        parts.append(f"{', '.join(counts)} from {clock.at(deeds.first_us)}")
+    return f"{deeds.node}: {'; '.join(parts)}"

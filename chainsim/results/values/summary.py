@@ -287,6 +287,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return (self.highlights and self.highlights.held_back) or None
 
     @property
+    def has_untested_order(self) -> bool:
+        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        return self.held_back is not None and self.held_back.leaves_order_untested
+
+    @property
     def order_fates(self) -> tuple[OrderFate, ...]:
         return (self.highlights and self.highlights.order_fates) or ()
 

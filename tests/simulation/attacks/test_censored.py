@@ -2,7 +2,6 @@
 
 import pytest
 
-from chainsim.report.wording.network.nodes import censorship
 from chainsim.results.values.nodes import Censored
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
@@ -51,7 +50,7 @@ def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(proto
         Censored("dealer-a", "TRANSFER", 1, accepted=1),
         Censored("dealer-b", "TRANSFER", 1, accepted=1),
     )
-    assert censorship(line) == "censored 2 requests: 2 TRANSFER of dealer-a, dealer-b"
+    assert line.censorship == "censored 2 requests: 2 TRANSFER of dealer-a, dealer-b"
 
 
 @pytest.mark.parametrize(
@@ -67,7 +66,7 @@ def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(proto
     ],
 )
 def test_summary_names_the_party_and_type_that_a_censor_hit(targets, text):
-    assert censorship(fault_line(targets, "pbft")) == text
+    assert fault_line(targets, "pbft").censorship == text
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,6 @@
 import pytest
 
 import chainsim
-from chainsim.report.wording.network.nodes import what_each_did
 from chainsim.report.wording.summary.network_tables import fault_table
 from scenarios.plan.submissions import plan_of
 from tests.simulation.stories.event_table import events
@@ -61,7 +60,7 @@ def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     summary = chainsim.run(network(coalition(3), REMOVAL)).summary
     fault, removal = summary.effective_faults
     assert removal.refusers == fault.refusers
-    assert "v2: refused to sign a removal" in what_each_did(fault, summary.clock)
+    assert "v2: refused to sign a removal" in fault.what_each_did(summary.clock)
 
 
 @pytest.mark.slow

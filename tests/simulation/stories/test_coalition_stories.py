@@ -2,7 +2,6 @@
 
 import pytest
 
-from chainsim.report.wording.network.nodes import what_each_did
 from chainsim.report.wording.settlements.changes import headline
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
@@ -109,7 +108,7 @@ def test_a_blocked_removal_is_no_idle_fault():
     (vote,) = (row for row in events(summary) if row.startswith("contested vote"))
     assert "the removal of v0" in vote
     assert vote.endswith("v1 and v2 refused to sign")
-    assert "received no transaction" not in str(what_each_did(summary.faults[0], summary.clock))
+    assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
 
 
 def test_a_censored_removal_is_told_as_a_membership_change():

@@ -10,7 +10,6 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.report.wording.network.nodes import what_each_did
 from chainsim.report.wording.summary.network_tables import fault_table
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.table import Row, Topic
@@ -67,7 +66,7 @@ def test_of_two_equivocators_only_the_one_that_led_is_told_as_acting(protocol: s
     assert (planned.nodes, planned.from_us) == (("v0", "v6"), 0)
     assert drawn.nodes == ("v0",)
     assert SECOND < drawn.from_us < SECOND + 50_000
-    assert what_each_did(planned, summary.clock)[1] == "v6: it never led while the fault was active"
+    assert planned.what_each_did(summary.clock)[1] == "v6: it never led while the fault was active"
     assert from_json(to_json(summary).encode()).faults == summary.faults
 
 

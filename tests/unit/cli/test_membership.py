@@ -10,7 +10,6 @@ from rich.console import Console
 
 from chainsim.report.comparison.differences import compare
 from chainsim.report.terminal.summary import print_summary
-from chainsim.report.wording.network.nodes import came_and_went
 from chainsim.results.figures.validators.seats import terms
 from chainsim.results.values.summary import RunSummary, Term
 from chainsim.runs.recorded import run_recorded
@@ -50,7 +49,7 @@ def summary(tmp_path_factory: pytest.TempPathFactory) -> RunSummary:
 
 
 def test_summary_records_when_validators_joined_and_left(summary: RunSummary) -> None:
-    assert {node.id: came_and_went(node) for node in summary.nodes} == {
+    assert {node.id: node.came_and_went for node in summary.nodes} == {
         "v0": "left after height 90",
         "v1": "",
         "v2": "",
@@ -97,4 +96,4 @@ def test_summary_lists_a_member_without_a_node_as_down(tmp_path: Path) -> None:
     head = 'schema = 1\nname = "x"\nduration = "9s"\nvalidators = 4\n'
     scenario = load_text(f'{head}genesis = {{ include = "cash" }}\n[consensus]{ADD_MEMBER}')
     *_, last = run_recorded(scenario, tmp_path, "off").nodes
-    assert (last.id, last.up, came_and_went(last)) == ("dealer-a", False, "joined at height 11")
+    assert (last.id, last.up, last.came_and_went) == ("dealer-a", False, "joined at height 11")

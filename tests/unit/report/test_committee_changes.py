@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from chainsim.report.replay.observed import Observed, observe
-from chainsim.report.wording.network.nodes import came_and_went
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 
@@ -61,7 +60,7 @@ def test_the_page_shows_when_validators_joined_and_left(changing: Observed) -> N
 
     html = page(changing)
     _, left, _, _, joined = changing.summary.nodes
-    assert came_and_went(left).startswith("left after height ")
-    assert came_and_went(joined).startswith("joined at height ")
-    assert f"✓ caught up, {came_and_went(left)}</td>" in html
-    assert f"✓ caught up, {came_and_went(joined)}</td>" in html
+    assert left.came_and_went.startswith("left after height ")
+    assert joined.came_and_went.startswith("joined at height ")
+    assert f"✓ caught up, {left.came_and_went}</td>" in html
+    assert f"✓ caught up, {joined.came_and_went}</td>" in html

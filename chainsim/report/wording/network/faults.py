@@ -10,7 +10,6 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.business import noun_of
 from chainsim.report.wording.names import FaultNames, Names
-from chainsim.report.wording.network.nodes import at_standbys
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import percent, plural, seconds
@@ -62,7 +61,7 @@ def by_deed(
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
     done = [line for fault in planned for line in as_done(fault)]
     for line in sorted(done, key=lambda line: line.from_us):
-        deed = deed_of(line, names, scenario) + at_standbys(line)
+        deed = deed_of(line, names, scenario) + line.at_standbys
         grouped.setdefault((targets(line), deed), []).append(line)
     return grouped
 

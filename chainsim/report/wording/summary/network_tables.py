@@ -6,12 +6,6 @@ from collections.abc import Callable, Sequence
 from typing import Any, Literal
 
 from chainsim.report.wording.network.fork import side
-from chainsim.report.wording.network.nodes import (
-    at_standbys,
-    came_and_went,
-    censorship,
-    what_each_did,
-)
 from chainsim.report.wording.summary.table import Cell, Table, left_out
 from chainsim.results.values.service.periods import LABELS
 from chainsim.results.values.summary import NodeLine, RunSummary
@@ -47,8 +41,8 @@ def _state(summary: RunSummary, node: NodeLine) -> Cell:
         text += "; stopped voting for good, so it counts as a failed validator"
     if node.up and not node.active and node in summary.nodes:
         text += known(summary.protocol).say(", changing view")
-    if came_and_went(node):
-        text += f", {came_and_went(node)}"
+    if node.came_and_went:
+        text += f", {node.came_and_went}"
     if node.id in waits:
         text += f"; waits for {waits[node.id]}"
     return Cell(text, state.style)
@@ -80,11 +74,11 @@ def fault_table(summary: RunSummary) -> Table:
     """A row for each period of a fault, with what it did or why it did nothing."""
     rows = []
     for fault in summary.faults:
-        nodes = fault.who + at_standbys(fault)
+        nodes = fault.who + fault.at_standbys
         if fault.places:
             nodes += f": {', '.join(map(shown_node, fault.nodes))}"
         lines = [nodes, fault.no_effect and f"did nothing: {fault.no_effect}"]
-        lines += [*what_each_did(fault, summary.clock), censorship(fault), fault.note]
+        lines += [*fault.what_each_did(summary.clock), fault.censorship, fault.note]
         kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind
         text = Cell("\n".join(filter(None, lines)), "warning" if fault.no_effect else "")
         touched = ", ".join(f"{what}: {count:,}" for what, count in fault.touched.items())

@@ -86,6 +86,10 @@ class Period(msgspec.Struct, frozen=True):
         """Whether faults leave no quorum, no needed type of message, or no party with access."""
         return self.state == "no-quorum" or self.reason.kind in ("clients-cut-off", "messages-lost")
 
+    def blames(self, validators: Iterable[str]) -> bool:
+        """Whether the reason names any of these validators."""
+        return not set(self.reason.nodes).isdisjoint(validators)
+
     def __str__(self) -> str:
         return LABELS[self.state] + (f": {self.cause}" if self.cause else "")
 
