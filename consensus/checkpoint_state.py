@@ -56,7 +56,8 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def committee(self) -> Committee:
-        """The configuration in force from ``sequence + 1``."""
+        """The members in force from ``sequence + 1``, without the settings of the chain. Use
+        ``Committee.successor`` to learn their quorum or their leaders."""
         return Committee(self.epoch, self.members)
 
 

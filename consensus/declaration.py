@@ -179,6 +179,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The faults that the protocol tolerates: its fault model with its resilience."""
         return FaultBound.parse(self.fault_model, self.resilience)
 
+    def leader_of(self, committee: Committee, view: View, last: NodeId = "") -> NodeId:
+        """The leader of ``view``; ``last`` is the proposer of the previous block, if known.
+        All code outside the protocols asks here, and never computes a leader itself."""
+        return self.leader(committee, view, last)
+
     @property
     def shows_votes(self) -> bool:
         """Whether the checks can read the protocol's votes: the opposite of ``opaque``."""

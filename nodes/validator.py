@@ -188,7 +188,7 @@ class Validator:
     @property
     def leader(self) -> NodeId:
         named = getattr(self.replica, "elected_leader", "")
-        return named or self._declared.leader(self.committee, self.replica.view, self.proposer)
+        return named or self._declared.leader_of(self.committee, self.replica.view, self.proposer)
 
     @property
     def proposer(self) -> NodeId:

@@ -19,9 +19,8 @@ from consensus.protocol import PROTOCOLS
 from scenarios.support import shell
 
 if TYPE_CHECKING:
-    from chainsim.explore.exhaust.bound import Bound
     from chainsim.explore.exhaust.schedule import SavedSchedule
-    from chainsim.explore.exhaust.search import Coverage
+    from chainsim.explore.exhaust.search import Coverage, Search
 
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
 
@@ -103,7 +102,7 @@ def command(
             where = write(out, scenario.name, schedule).as_posix()
     code = ExitCode.OK if schedule is None else _code(schedule)
     code = ExitCode.INTERRUPTED if coverage.stop is Stop.INTERRUPTED else code
-    _show(bound, coverage, schedule, where, code, as_json=as_json)
+    _show(search, coverage, schedule, where, code, as_json=as_json)
     return code
 
 
@@ -140,7 +139,7 @@ def _progress_text(coverage: Coverage) -> str:
 
 
 def _show(
-    bound: Bound,
+    search: Search,
     coverage: Coverage,
     schedule: SavedSchedule | None,
     where: str,
@@ -148,6 +147,7 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
+    bound = search.bound
     from chainsim.explore.exhaust.search import Stop
 
     complete = coverage.stop is Stop.COMPLETE
@@ -173,7 +173,9 @@ def _show(
         return
     lines = [f"Bound: {bound.words()}"]
     how = "every single delivery" if bound.plain else "deliveries where a threshold changes"
-    lines.append(f"  {how}{', symmetric states merged' if len(bound.renamings) > 1 else ''}")
+    lines.append(
+        f"  {how}{', symmetric states merged' if len(search.actors.renamings) > 1 else ''}"
+    )
     if schedule is not None:
         lines.append(f"VIOLATED: {schedule.check}: {schedule.detail}")
         lines += [f"  {step.to}  <-  {' · '.join(step.events)}" for step in schedule.steps]

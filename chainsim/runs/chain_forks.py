@@ -23,8 +23,9 @@ from consensus import forensics
 from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
-from consensus.types import Committee, Member, NodeId
-from scenarios.schema import Scenario, configured_bound, declared
+from consensus.types import Member, NodeId
+from scenarios.market.committee import keyless_committee
+from scenarios.schema import Scenario, declared
 from scenarios.support.keys import Keys
 
 
@@ -81,8 +82,10 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
         text = (folder / FORENSICS).read_bytes()
         stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(stored)  # raises for integers too large for a message
-        bound = configured_bound(scenario)
-        committees = {epoch: Committee(epoch, it, bound) for epoch, it in stored.committees.items()}
+        first = keyless_committee(scenario)
+        committees = {
+            epoch: first.successor(epoch, members) for epoch, members in stored.committees.items()
+        }
         f = committees[0].f
     except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):
         return None

@@ -115,6 +115,7 @@ class Setup:
             settings = replace(settings, work_stays_slow=True)
         self.world: Final = world(settings, recorder, self.spec.declared)
         self.world.fault_bound = configured_bound(scenario)
+        self.world.first_committee = self.genesis.committee
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):
             self.nodes.observe = self._observe

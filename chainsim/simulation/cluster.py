@@ -39,6 +39,7 @@ class Cluster(Environment[SimHost], Protocol):
     joined: set[NodeId]
     entrants: set[NodeId]
     fault_bound: FaultBound
+    first_committee: Committee | None
     closed: bool
     reseeded: str
     adversary: Adversary | None

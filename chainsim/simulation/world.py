@@ -88,6 +88,8 @@ class World:
             self, self.protocol, self.faults.miscalculations.record
         )
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
+        self.first_committee: Committee | None = None
+        """The committee of the genesis, which tells the leader while no validator runs."""
         self.plain = False
         """Disables all fast paths; results are identical."""
         self.hosts: list[SimHost] = [cast("SimHost", None)]

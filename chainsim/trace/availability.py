@@ -30,7 +30,7 @@ from chainsim.trace.records import (
 from chainsim.trace.voting import Voting
 from consensus.declaration import LEADER_ELECTED
 from consensus.messages import Reply, Request
-from consensus.types import Committee, NodeId
+from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import Clients
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -61,6 +61,7 @@ class Availability:
         rounds: bool,
         writes_votes: bool = True,
         via_leader: bool = False,
+        leader_of: Callable[[Committee, View], NodeId] = Committee.primary,
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
         """``via_leader`` says that validators forward a request only to a leader that stays until
@@ -72,7 +73,13 @@ class Availability:
         self._access = Access()
         """The access through entry nodes while a quorum works."""
         self.voting: Final = Voting(
-            committee, honest, fault, gossip=gossip, rounds=rounds, writes_votes=writes_votes
+            committee,
+            honest,
+            fault,
+            gossip=gossip,
+            rounds=rounds,
+            writes_votes=writes_votes,
+            leader_of=leader_of,
         )
         self.clients: Final = clients
         """The honest clients."""

@@ -28,7 +28,7 @@ from chainsim.trace.records import (
 from chainsim.trace.requested_rounds import RequestedRounds
 from consensus.causes import Cause, cause_of
 from consensus.declaration import LEADER_ELECTED
-from consensus.types import Committee, NodeId
+from consensus.types import Committee, NodeId, View
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 
@@ -47,10 +47,11 @@ class Voting:
         gossip: bool,
         rounds: bool,
         writes_votes: bool,
+        leader_of: Callable[[Committee, View], NodeId],
     ) -> None:
         """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
         ``rounds`` that views restart at each height, and ``writes_votes`` that a vote needs a
-        write to the disk."""
+        write to the disk. ``leader_of`` is the protocol's ``Declaration.leader_of``."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
@@ -58,6 +59,7 @@ class Voting:
         self.elects: Final = committee.fault_model == "crash"
         self._fault: Final = fault
         self._rounds: Final = rounds
+        self._leader_of: Final = leader_of
         self._writes_votes: Final = writes_votes
         self._epochs: Final = Epochs(committee)
         self._height = 0
@@ -118,7 +120,7 @@ class Voting:
     @property
     def leader(self) -> NodeId:
         """The leader, in protocols that keep theirs until it fails."""
-        return self._elected if self.elects else self.committee.primary(self._view)
+        return self._elected if self.elects else self._leader_of(self.committee, self._view)
 
     def given_up(self) -> set[NodeId]:
         """The validators that want a later view, and don't just catch up with the current one."""
@@ -323,7 +325,7 @@ class Voting:
             signed_for = self._signed_for()
             if node in self.honest:
                 self._view = max(self._view, record.view)
-            if node == self.committee.primary(record.view):
+            if node == self._leader_of(self.committee, record.view):
                 self._opened = max(self._opened, record.view)
             if signed_for != self._signed_for():
                 self._members_changed()
@@ -334,7 +336,7 @@ class Voting:
 
     def _signed_for(self) -> set[NodeId]:
         """The stopped members whose votes a leading accomplice casts with their keys."""
-        leader = self.committee.primary(max(self._view, self._opened))
+        leader = self._leader_of(self.committee, max(self._view, self._opened))
         leaders = self.committee.ids if self._rounds else (leader,)
         found: set[NodeId] = set()
         for index in filter(self._votes_for_all, self.hit):

@@ -90,7 +90,7 @@ class Membership:
         core = self.core
         old = core.committee
         core.configurations.learn(certified)
-        self.enter(certified.state.committee)
+        self.enter(certified.state)
         core.out.append(Compact(tuple(core.checkpoints.live_records())))
         core.milestone(
             "epoch-entered",
@@ -124,7 +124,7 @@ class Membership:
         state = certified.state
         if state.epoch > core.committee.epoch:
             core.configurations.learn(certified)
-            self.enter(state.committee)
+            self.enter(state)
             if not core.quick_handover:
                 self.early.clear()
             core.epoch_left()
@@ -134,11 +134,11 @@ class Membership:
         self.scheduled = self._coming = core.boundary = None
         self.ordered(state)
 
-    def enter(self, committee: Committee) -> None:
-        """Switch to ``committee`` and discard the previous epoch's state."""
+    def enter(self, state: CheckpointState) -> None:
+        """Switch to the committee that ``state`` names, and discard the previous epoch's state."""
         core = self.core
-        core.set_committee(core.committee.successor(committee.epoch, committee.members))
-        core.erase_keys(filter(None, map(core.configurations.of_epoch, range(committee.epoch))))
+        core.set_committee(core.committee.successor(state.epoch, state.members))
+        core.erase_keys(filter(None, map(core.configurations.of_epoch, range(state.epoch))))
         self.scheduled = self._coming = core.boundary = None
         core.checkpoints.epoch_entered()
         core.epoch_reset()

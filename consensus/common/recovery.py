@@ -118,7 +118,7 @@ class Recovery(ABC):
         core.stable_moved()
         if base.state.epoch > core.committee.epoch:
             core.configurations.learn(base)
-            core.membership.enter(base.state.committee)
+            core.membership.enter(base.state)
         core.membership.ordered(base.state)
 
     def _restore_configuration(self, blocks: tuple[ExecutedBlock, ...]) -> None:

@@ -63,7 +63,8 @@ class Core(common.Core):
     def is_primary(self) -> bool:
         """Whether this replica proposes in the active view."""
         return (
-            self.view % self.committee.n == self.position
+            self.committee.primary(self.view) == self.id
+            and self.votes
             and self.active
             and not self.halted
             and not self.transferring

@@ -42,7 +42,7 @@ class Tally:
             if slot is None or vote.view != core.view or not core.active:
                 return MORE
             committee = core.committee
-            if vote.sender == committee.ids[vote.view % committee.n]:  # the primary
+            if vote.sender == committee.primary(vote.view):
                 return MORE
             ballot = slot.prepares
             needed = committee.quorum - 1 if slot.phase is PRE_PREPARED else 0

@@ -112,7 +112,15 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
 
     def leader(self, view: View) -> NodeId:
         """The leader of ``view``, as known to the attacker's node."""
-        return self.protocol.leader(self.committee, view, self.proposer)
+        return self.protocol.leader_of(self.committee, view, self.proposer)
+
+    def next_turn(self, view: View) -> View | None:
+        """The first view from ``view`` on that the attacker leads; None if it has no turn within
+        one rotation. The block before a distant view is unknown, so its proposer is left out."""
+        for later in range(view, view + self.committee.n):
+            if self.protocol.leader_of(self.committee, later) == self.id:
+                return later
+        return None
 
     def votes_for(self, statement: Statement) -> list[Message]:
         """Sign one vote of each phase for the slot and digest of ``statement``."""

@@ -19,7 +19,6 @@ from chainsim.chain.packing import batch_at
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.messages import Batch
-from consensus.types import Committee, Member
 from nodes.ledger.values.receipts import EPOCH_END
 
 _ENTERED: Final = "new-view-entered"
@@ -94,8 +93,8 @@ class BlockReader:
             if not (batch := self._batch(header.height - 1)):
                 return None
             previous = batch.proposer
-        committee = Committee(header.epoch, (Member(id_, b"") for id_ in ids))
-        return protocol.leader(committee, header.view, previous)
+        committee = self._source.genesis.committee.keyless_successor(header.epoch, ids)
+        return protocol.leader_of(committee, header.view, previous)
 
     @cached_property
     def _elected(self) -> dict[int, str]:

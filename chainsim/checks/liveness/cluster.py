@@ -170,7 +170,7 @@ class ClusterState:
 
     def leader(self, epoch: int, view: View) -> NodeId:
         """The leader of a view, for protocols in which it doesn't depend on the last block."""
-        return self.context.protocol.leader(self.epochs.of(epoch), view, "")
+        return self.context.protocol.leader_of(self.epochs.of(epoch), view)
 
     def shared_quorum(self, node: NodeId, epoch: int, view: View) -> Quorum | None:
         """The oldest live quorum that contains both the node and the leader of the view."""

@@ -48,7 +48,7 @@ class RoundChanges(ChangeRules):
         epochs, height = self._cluster.epochs, record.sequence
         proposer, committee = record.block.batch.proposer if record.block else "", epochs.at(height)
         turns = [
-            self._context.protocol.leader(committee, view, self._proposer)
+            self._context.protocol.leader_of(committee, view, self._proposer)
             for view in range(committee.n)
         ]
         if proposer in turns:
@@ -95,7 +95,7 @@ class RoundChanges(ChangeRules):
         if height > cluster.top and not cluster.epochs.is_changing:
             return False
         last, absent = self._skippable[height]
-        return context.protocol.leader(cluster.epochs.at(height), view, last) in absent
+        return context.protocol.leader_of(cluster.epochs.at(height), view, last) in absent
 
     def _is_empty_block_due(self, at_us: int, view: View) -> bool:
         """Whether validators may be waiting for an empty block (QBFT rule 18)."""
@@ -127,7 +127,7 @@ class RoundChanges(ChangeRules):
         cluster, bounds = self._cluster, self._cluster.bounds
         if height != cluster.top + 1 or cluster.wrong_clocks or not self._context.lossless:
             return ""
-        leader = self._context.protocol.leader(cluster.epochs.at(height), 0, self._proposer)
+        leader = self._context.protocol.leader_of(cluster.epochs.at(height), 0, self._proposer)
         for quorum in cluster.connectivity.quorums():
             members = quorum.members
             since_us = timer.at_us - cluster.timeout_us(quorum, timer.at_us)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import cache
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -82,7 +83,8 @@ class Actors:
         self._setting: Final = setting
         self.labels: Final = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
         self.mail: Final = MessageTable(self.labels)
-        self.renamings: Final = bound.renamings
+        self.renamings: Final = bound.renamings(setting)
+        self.primary: Final = cache(setting.primary)
         self.locals: Final[list[Local]] = []
         self.facts: Final[list[Facts]] = []
         self._by_key: Final[dict[Any, Local]] = {}
@@ -250,7 +252,7 @@ class Actors:
         """Whether the replica can use this VIEW-CHANGE to join a later view or start its own."""
         if local.view < message.view:
             return True
-        mine = self.bound.primary(message.view) == self.bound.honest[local.owner]
+        mine = self.primary(message.view) == self.bound.honest[local.owner]
         return mine and local.view == message.view and local.waits
 
 

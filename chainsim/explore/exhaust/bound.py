@@ -51,13 +51,9 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def honest(self) -> tuple[str, ...]:
         return tuple(name for name in self.names if name not in self.hostile)
 
-    def primary(self, view: int) -> str:
-        return self.names[view % len(self.names)]
-
-    @property
-    def renamings(self) -> tuple[dict[str, str], ...]:
+    def renamings(self, setting: Setting) -> tuple[dict[str, str], ...]:
         """All permutations of the interchangeable replicas: honest ones that never lead."""
-        leaders = {self.primary(view) for view in range(self.views)}
+        leaders = {setting.primary(view) for view in range(self.views)}
         alike = [name for name in self.honest if self.symmetry and name not in leaders]
         return tuple(dict(zip(alike, order, strict=True)) for order in permutations(alike))
 
@@ -84,6 +80,10 @@ class Setting(msgspec.Struct, frozen=True):
     batches: tuple[Batch, ...]
     """The batches A and B. An honest primary proposes A; an equivocator may propose both."""
     tuning: Any = None
+
+    def primary(self, view: int) -> str:
+        """The leader of ``view`` at the first height, which is the only one explored."""
+        return declaration_of(self.protocol).leader_of(self.committee, view)
 
 
 def bound_of(scenario: Scenario, *, requests: int, **limits: Any) -> Bound:
@@ -128,9 +128,9 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
         for n in range(1, bound.requests + 1)
     )
     committee, protocol = genesis.committee, scenario.consensus.protocol
-    leader = declaration_of(protocol).leader
+    leader = declaration_of(protocol).leader_of
     # A batch names its proposer where the next leader depends on that.
-    first = leader(committee, 0, "")
+    first = leader(committee, 0)
     proposer = first if leader(committee, 0, first) != first else ""
     return Setting(
         genesis.hash,
@@ -160,7 +160,7 @@ def byzantine_messages(bound: Bound, setting: Setting) -> tuple[Message, ...]:
                 )
             for batch in setting.batches:
                 where = (setting.chain, 0, name, view, 1, batch.digest)
-                if bound.primary(view) == name and view == 0:
+                if setting.primary(view) == name and view == 0:
                     messages.append(sign(declared.proposal(*where, batch=batch)))
                 messages += [sign(vote(*where)) for vote in declared.votes]
     return tuple(messages)

@@ -88,7 +88,7 @@ class ReplicaHost:
         self._header = ZERO_DIGEST
         self._statements: dict[tuple[str, int, int], bytes] = {}
         self._handle(Boot(0))
-        if bound.timeouts or bound.primary(0) == name:
+        if bound.timeouts or setting.primary(0) == name:
             for request in setting.requests:
                 self.receive(request)
 

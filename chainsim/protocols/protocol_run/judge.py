@@ -19,7 +19,7 @@ from consensus.effects import Claim, Milestone
 from consensus.external import INVALID_DECISION, token_of
 from consensus.messages import NULL_DIGEST
 from consensus.protocol import Parameters
-from consensus.types import Committee, Member
+from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario, declared
 
 
@@ -58,8 +58,7 @@ class Judge:
 
     def __init__(self, scenario: Scenario, byzantine: Collection[str]) -> None:
         protocol = declared(scenario)
-        members = [Member(validator.id, b"") for validator in scenario.validators]
-        self.committee: Final = Committee(0, members, protocol.fault_bound)
+        self.committee: Final = keyless_committee(scenario)
         context = CheckContext(
             committee=self.committee,
             chain=b"",

@@ -49,8 +49,9 @@ from consensus.lazy import lazy
 from consensus.protocol import is_withheld, known
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of
+from scenarios.market.committee import keyless_committee
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, configured_bound
+from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
 MAX_BLOCKS: Final = 3_000
@@ -268,14 +269,8 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         moments.append(summary.first_violation.at_us)
     world = world_settings(scenario)
     own_costs = {node: world.machine(node).cpu.weights for node in world.nodes}
-    # Leaders depend on names, not on keys.
-    first = Committee(
-        0,
-        (Member(validator.id, b"") for validator in scenario.validators),
-        configured_bound(scenario),
-    )
     honest = {node.id for node in all_ledger_nodes(scenario)} - summary.byzantine
-    history = History(first, known(summary.protocol), honest or None)
+    history = History(keyless_committee(scenario), known(summary.protocol), honest or None)
     return Observed(
         folder=folder,
         scenario=scenario,

@@ -221,7 +221,7 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     try:
         committee = Committee(content.epoch, content.committee, bound)
         before = content.committee_before
-        earlier = Committee(content.epoch - 1, before, bound) if before else None
+        earlier = committee.successor(content.epoch - 1, before) if before else None
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
     kinds = _declared(content.protocol).evidence

@@ -103,7 +103,7 @@ class History:
         self._requested_rounds: Final = RequestedRounds()
         self.view_changes: Final[dict[Place, ViewChange]] = {}
         self.leads: Final = [
-            Lead(0, 0, 0, "" if protocol.elects else protocol.leader(committee, 0, ""))
+            Lead(0, 0, 0, "" if protocol.elects else protocol.leader_of(committee, 0))
         ]
         self.elected: NodeId = ""
         """The winner of the highest term, in protocols that report elections."""
@@ -193,7 +193,7 @@ class History:
 
     def leader(self, committee: Committee, view: View) -> NodeId:
         """The leader of a view at the next height."""
-        return self.elected or self.protocol.leader(committee, view, self._proposer or "")
+        return self.elected or self.protocol.leader_of(committee, view, self._proposer or "")
 
     def leader_before(self, at_us: int) -> NodeId:
         """The validator that was the leader just before ``at_us``."""

@@ -112,7 +112,7 @@ class BogusViewChange(Rewriter):
         attacker, committee = self.attacker, self.attacker.committee
         view = message.view - 1
         head = (attacker.chain, message.epoch)
-        primary = committee.primary(view)
+        primary = attacker.leader(view)
         proposal = attacker.sign(PrePrepare(*head, primary, view, sequence, NULL_DIGEST))
         backups = [id_ for id_ in committee.ids if id_ != primary]
         voters = [attacker.id] * len(backups) if alone else backups

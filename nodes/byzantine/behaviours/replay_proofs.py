@@ -218,7 +218,7 @@ class ReplayProofs(Rewriter):
         )
         empty = Batch(0, (), attacker.id)
         for view in range(committee.n + 1):
-            leads = protocol.leader(committee, view, batch.proposer) == attacker.id
+            leads = protocol.leader_of(committee, view, batch.proposer) == attacker.id
             if leads == bool(view):
                 changes = self._quorum(change(*head, view=view, sequence=height)) if view else ()
                 yield proposal(*head, view, height, empty.digest, batch=empty, changes=changes)

@@ -12,7 +12,7 @@ from nodes.byzantine.base import Behaviour, sent
 from nodes.byzantine.sampling import Drawn, Sampling
 
 TURNS: Final = (1, 2, 1000)
-"""Possible distances of the distant view, counted in the attacker's turns as primary."""
+"""Possible distances of the distant view, counted in rotations of all members."""
 
 
 class UsurpView(Behaviour):
@@ -55,10 +55,11 @@ class UsurpView(Behaviour):
         if len(alike) < committee.quorum:
             return effects
         self._opened = (own.epoch, own.view)
-        ahead = (committee.index(me.id) - own.view - 1) % committee.n + 1
-        ahead += committee.n * (me.draws.pick(TURNS) - 1)
-        views = [own.view] if committee.primary(own.view) != me.id else []
+        views = [own.view] if me.leader(own.view) != me.id else []
+        distant = me.next_turn(own.view + 1 + committee.n * (me.draws.pick(TURNS) - 1))
+        if distant is not None:
+            views.append(distant)
         to = me.options.receivers or me.peers
         changes = tuple(alike[: committee.quorum])
-        opened = (me.opened(view, changes) for view in (*views, own.view + ahead))
+        opened = (me.opened(view, changes) for view in views)
         return [*effects, *(Broadcast(to, new_view) for new_view in opened)]

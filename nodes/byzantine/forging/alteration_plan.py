@@ -75,8 +75,8 @@ class Plan:
         self._builds: Final[dict[Key, str]] = {}
         self.substitutes: Final[dict[tuple[str, bytes], Any]] = {}
         """The replacement for each field and true value; chosen at random once, and then kept."""
-        ids = attacker.committee.ids
-        self.offset: Final = FAR + (ids.index(attacker.id) - term - FAR) % len(ids)
+        far_turn = attacker.next_turn(term + FAR)
+        self.offset: Final = FAR if far_turn is None else far_turn - term
         """The amount that the change ``far`` adds, to reach a term that the attacker leads."""
         self.receivers: Final = options.receivers or (*self._some(attacker.peers), attacker.id)
         """The nodes that get altered messages. By default they include the attacker itself."""

@@ -83,5 +83,9 @@ def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
 def _committee(ctx: TxContext, epoch: int) -> Committee | None:
     """The committee of an epoch; None if there was no such epoch."""
     found = ctx.get((COMMITTEE, str(epoch)))
-    bound = FaultBound(quorum=ctx.genesis.quorum or None)  # following it is no misbehaviour
-    return None if found is None else Committee(epoch, found.members, bound)
+    if found is None:
+        return None
+    # Evidence is judged by the usual Byzantine bound, or by a quorum that the genesis sets:
+    # following that is no misbehaviour.
+    bound = FaultBound(quorum=ctx.genesis.quorum or None)
+    return ctx.genesis.committee.successor(epoch, found.members).under(bound)

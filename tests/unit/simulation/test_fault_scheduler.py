@@ -11,6 +11,7 @@ from chainsim.trace.records import FaultChanged, NodeChanged
 from consensus.effects import Effect, Milestone, Persist, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
 from consensus.messages import Batch, CommitCertificate
+from consensus.types import Committee, Member
 from nodes.block import Block, Header
 from nodes.effects import BlockExecuted
 from scenarios.faults import Fault
@@ -325,6 +326,7 @@ def test_primary_selector_resolves_to_the_leader_at_fault_start() -> None:
         return []
 
     stage = Stage("abc", react)
+    stage.world.first_committee = Committee(0, (Member(id_, b"") for id_ in "abc"))
     stage.listen(FaultChanged)
     stage.world.add_faults([Crash(at=0, node="primary"), Crash(at=1, node="primary")])
     stage.world.run(SECOND)

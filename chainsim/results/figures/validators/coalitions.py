@@ -19,9 +19,10 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine, quorum_size
+from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
+from scenarios.market.committee import keyless_committee
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.owners import owner_of
 from scenarios.plan.seats import planned_committees
@@ -174,7 +175,7 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
     lead = to_hold_lead(scenario, n)
-    committee = Committee(0, tuple(Member(str(index), b"") for index in range(n)), bound)
+    committee = keyless_committee(scenario).keyless_successor(0, map(str, range(n)))
     replies = (scenario.clients or Clients()).replies_needed(committee)
     # Under every protocol, the ledger wants a Byzantine quorum to sign a change of membership.
     signatures = quorum_size(n)

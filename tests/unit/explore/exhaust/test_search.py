@@ -57,7 +57,7 @@ def search(
 def outcomes(done: Search) -> set[tuple[object, ...]]:
     """The reachable combinations of prepared and executed digests, up to symmetry."""
     found = set()
-    leaders = {done.bound.primary(view) for view in range(done.bound.views)}
+    leaders = {done.actors.primary(view) for view in range(done.bound.views)}
     for facts in {tuple(local.facts for local in done._unpacked(one)) for one in done._states}:
         by_name = {}
         for name, number in zip(done.bound.honest, facts, strict=True):
