@@ -71,6 +71,10 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
                 "with its run: --run RUN"
             )
         key_source = "those in the file; compare them with keys that you trust"
+        if content.leaders:  # under a false list, an honest validator's message could look bogus
+            key_source += (
+                f", and its list of leaders ({', '.join(content.leaders)}) with the genesis"
+            )
         return SCHEMES[content.signatures](), key_source
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
@@ -103,6 +107,8 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
         return Verdict(False, f"the file's consensus.window differs from that of {where}")
     if content.quorum != genesis.quorum:
         return Verdict(False, f"the file's consensus.quorum differs from that of {where}")
+    if content.leaders != genesis.leaders:
+        return Verdict(False, f"the file's consensus.leaders differs from that of {where}")
     return None
 
 

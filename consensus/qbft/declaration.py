@@ -17,8 +17,10 @@ from consensus.types import Committee, NodeId, Sequence, View
 
 def proposer_of(committee: Committee, view: View, last: NodeId) -> NodeId:
     """The proposer of round ``view``, in round-robin order after ``last``, the previous block's
-    proposer. If ``last`` is no member, the rotation starts at the first member (rule 2)."""
-    return committee.ids[(committee.position(last) + 1 + view) % committee.n]
+    proposer. If ``last`` may not lead, the rotation starts at the first leader (rule 2)."""
+    leaders = committee.leaders
+    first_turn = leaders.index(last) + 1 if last in leaders else 0
+    return leaders[(first_turn + view) % len(leaders)]
 
 
 def _all_members(committee: Committee, _view: View) -> tuple[NodeId, ...]:

@@ -96,10 +96,10 @@ class Coalition(Behaviour):
         wanted = max(view, self._called_view(height, view))
         if not self.skips_honest_leaders(wanted):
             return view
-        members = self.members
-        while self.attacker.leader(wanted) not in members:
-            wanted += 1
-        return wanted
+        for later in range(wanted, wanted + self.attacker.committee.n):
+            if self.attacker.leader(later) in self.members:
+                return later
+        return view
 
     def _called_view(self, height: Sequence, view: View) -> View:
         """The view for which a peer has just called; ``view`` if none has. Members follow a single
@@ -116,6 +116,8 @@ class Coalition(Behaviour):
     def skips_honest_leaders(self, view: View) -> bool:
         """Whether the members can get the others past an honest leader of ``view``."""
         committee, count = self.attacker.committee, len(self.members)
+        if not any(leader in self.members for leader in committee.leaders):
+            return False  # Every view has an honest leader, so a later one gains nothing.
         if count >= (committee.weak_quorum if self._joins_early else committee.quorum):
             return True
         # Here only their own time-outs move the others on. That is slow, so the members leave only

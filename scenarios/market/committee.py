@@ -2,11 +2,37 @@
 
 from __future__ import annotations
 
-from consensus.types import Committee, Member
+from consensus.types import Committee, Member, NodeId
+from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
 from scenarios.schema import Scenario, configured_bound, seats
+from scenarios.syntax.conversion import entries
 
 
 def keyless_committee(scenario: Scenario) -> Committee:
     """The committee of the scenario's genesis, with empty keys. It tells quorums and leaders."""
     members = (Member(validator.id, b"") for validator in seats(scenario))
-    return Committee(0, members, configured_bound(scenario))
+    return Committee(0, members, configured_bound(scenario), listed_leaders(scenario))
+
+
+def listed_leaders(scenario: Scenario) -> tuple[NodeId, ...]:
+    """The ids that ``consensus.leaders`` stands for, in the order of their turns; empty if the
+    scenario has no such list. A validator that is listed twice keeps its first place."""
+    listed: list[NodeId] = []
+    for _, entry in entries("leaders", scenario.consensus.leaders or (), str):
+        listed += leaders_picked(scenario, entry)
+    return tuple(dict.fromkeys(listed))
+
+
+def leaders_picked(scenario: Scenario, entry: str) -> list[NodeId]:
+    """The ids that one entry of ``consensus.leaders`` stands for.
+
+    A selector picks only among the first validators. The list is part of the genesis, which must
+    not change when a later ``admit`` is typed into a running network.
+    """
+    if ":" not in entry:
+        return [entry]
+    return [
+        validator.id
+        for validator in seats(scenario)
+        if entry in (ALL_VALIDATORS, *group_selectors(validator))
+    ]

@@ -117,6 +117,11 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
     names = NodeNames.of_document(document, cities)
     for fault in tables(document, "faults"):
         fault.update(names.in_fault(fault))
+    consensus = document.get("consensus")
+    if isinstance(consensus, dict):
+        if isinstance(consensus.get("leaders"), str):  # as an option gives it: "a,b"
+            consensus["leaders"] = [word.strip() for word in consensus["leaders"].split(",")]
+        consensus.update(names.resolved(consensus, "leaders"))
     parties = tables(document, "genesis", "parties")
     steps = [step for _, step in placed_steps(document)]
     expected = document.get("expect"), table_at(document, "expect", "advisory")

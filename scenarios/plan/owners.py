@@ -3,20 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
 from scenarios.faults.membership import AddValidator
+from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.schema import Scenario, Validator, followers, seats
 from scenarios.syntax.conversion import entries
-
-OWNER: Final = "owner:"
-ALL_VALIDATORS: Final = "all:validators"
-
-
-def owner_of(validator: Validator) -> str:
-    """A validator without an ``owner`` is its own, and so also owns those that name its id."""
-    return validator.owner or validator.id
 
 
 def named_owners(validators: Iterable[Validator]) -> set[str]:

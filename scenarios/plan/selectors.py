@@ -8,16 +8,12 @@ from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import ChangeView, Diverge
+from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
-from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
-from scenarios.schema import Scenario, Validator, seats
+from scenarios.plan.owners import owners
+from scenarios.schema import Scenario, seats
 from scenarios.values.client_ids import client_id
-
-
-def group_selectors(node: Validator) -> tuple[str, str, str]:
-    """The selectors of a node's role, city and owner."""
-    return f"role:{node.role}", f"city:{node.city}", f"{OWNER}{owner_of(node)}"
 
 
 def selected(scenario: Scenario, selector: str) -> list[str] | None:

@@ -15,9 +15,9 @@ from msgspec.structs import replace
 from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
+from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
-from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.rewriting.notation import Notation
 from scenarios.rewriting.scenario_toml import written

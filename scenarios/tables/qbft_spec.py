@@ -104,6 +104,11 @@ def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
             "consensus.block_interval and consensus.request_timeout",
         )
         return
+    if "leaders" in consensus:
+        yield ScenarioError(
+            "consensus.leaders",
+            'Besu lets every validator propose in turn; remove the list, or set protocol = "qbft"',
+        )
     consensus["protocol"] = "qbft"
     rules = consensus.setdefault("qbft", {})
     try:

@@ -15,8 +15,9 @@ from scenarios.errors import Advisory, ScenarioError, did_you_mean, quoted, unkn
 from scenarios.faults import FAULTS
 from scenarios.market.exchange_rates import stated_rates
 from scenarios.market.genesis import decimals_of
+from scenarios.market.node_groups import owner_of
 from scenarios.plan.context import planned_names
-from scenarios.plan.owners import named_owners, owner_of
+from scenarios.plan.owners import named_owners
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.support.rng import PPM
 from scenarios.syntax.conversion import entries, whole

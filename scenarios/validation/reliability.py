@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from scenarios.errors import ScenarioError, join, unknown
-from scenarios.plan.owners import owner_of
+from scenarios.market.node_groups import owner_of
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.syntax.conversion import whole
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind

@@ -22,15 +22,15 @@ from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.market.genesis import cheap_keys
+from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
 from scenarios.places.sites import standby_cities
 from scenarios.plan.attackers import busy_problems, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
 from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.node_names import NodeNames
-from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
+from scenarios.plan.owners import owners
 from scenarios.plan.remedies import names_of
-from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import Scenario, Validator, declared, last_planned_us, ledger_nodes, seats
 from scenarios.support.keys import Keys
@@ -41,6 +41,7 @@ from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
 from scenarios.validation.genesis import checked_genesis
 from scenarios.validation.latencies import latency_problems, status_interval_problems, valid_matrix
+from scenarios.validation.leaders import leader_problems
 from scenarios.validation.observers import observer_problems
 from scenarios.validation.placement import (
     missing_cities,
@@ -82,6 +83,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *_validators(scenario),
         *latency_problems(scenario, has_clients=genesis is not None),
         *protocol_problems(scenario, genesis, keys),
+        *leader_problems(scenario),
         *_consensus(scenario),
         *schedule_problems(scenario),
         *reply_problems(scenario),

@@ -93,6 +93,7 @@ class FollowsSpecification(Check):
             NULL_DIGEST,
             self._signatures.verifies,
             context.parameters.status_interval_us,
+            context.committee.listed_leaders,
         )
         self._specification: Final = Specification(self._facts)
         self._validators: Final = self._facts.validators

@@ -257,7 +257,7 @@ class Connectivity:
                 continue
             bad = [it for it, last_us in links.items() if last_us > at_us or it in self._impaired]
             members = _clique(nodes, bad)
-            if len(members) > size:
+            if len(members) > size and self._has_leader(members):
                 size = len(members)
                 yield Quorum(at_us, members, self._failed_leaders(members))
 
@@ -268,16 +268,19 @@ class Connectivity:
         healthy = self._healthy_members()
         impaired = frozenset(link for a, b in self._impaired for link in ((a, b), (b, a)))
         members = _clique(healthy, unbridged(impaired, healthy))
-        if len(members) >= self.committee.quorum:
+        if len(members) >= self.committee.quorum and self._has_leader(members):
             since_us = max((self.changed_us, *map(self.since_us, members)))
             yield Quorum(since_us, members, self._failed_leaders(members), len(members) - 1)
 
+    def _has_leader(self, members: frozenset[NodeId]) -> bool:
+        return not members.isdisjoint(self.committee.leaders)
+
     def _failed_leaders(self, members: Collection[NodeId]) -> int:
         longest = run = 0
-        for node in self.committee.ids * 2:
+        for node in self.committee.leaders * 2:
             run = 0 if node in members else run + 1
             longest = max(longest, run)
-        return min(longest, self.committee.n)
+        return min(longest, len(self.committee.leaders))
 
 
 def _link(one: NodeId, other: NodeId) -> _Link:

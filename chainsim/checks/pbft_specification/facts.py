@@ -94,19 +94,23 @@ class Moment(msgspec.Struct, frozen=True):
 class Era:
     """One epoch: its members in proposer order, and the sequence numbers that it decides."""
 
-    __slots__ = ("epoch", "first", "members", "names", "quorum", "weak_quorum")
+    __slots__ = ("epoch", "first", "leaders", "members", "names", "quorum", "weak_quorum")
 
-    def __init__(self, epoch: int, first: int, members: tuple[str, ...]) -> None:
+    def __init__(
+        self, epoch: int, first: int, members: tuple[str, ...], listed: tuple[str, ...] = ()
+    ) -> None:
+        """``listed`` has the validators that the chain lets lead; it is empty if all may."""
         self.epoch: Final = epoch
         self.first: Final = first
         self.members: Final = members
         self.names: Final = frozenset(members)
+        self.leaders: Final = tuple(name for name in listed if name in members) or members
         self.quorum: Final = quorum(len(members))
         self.weak_quorum: Final = weak_quorum(len(members))
 
     def primary(self, view: int) -> str:
-        """The primary of ``view``: member number view mod n."""
-        return self.members[view % len(self.members)]
+        """The primary of ``view``: the members that may lead take turns."""
+        return self.leaders[view % len(self.leaders)]
 
 
 class Validator:
@@ -183,6 +187,7 @@ class Facts:
         null: bytes,
         signed: Signed = lambda signer, statement, signature: True,
         status_us: int = 0,
+        listed_leaders: tuple[str, ...] = (),
     ) -> None:
         """``interval`` is the checkpoint interval K, ``window`` the log window L, ``null`` the null
         batch's digest, ``status_us`` the status interval; ``signed`` verifies Byzantine votes."""
@@ -194,7 +199,8 @@ class Facts:
         self.validators: Final = {name: Validator(name) for name in honest}
         self.justified: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
         """Honest signer -> the statements that its steps so far justify."""
-        self.eras: Final = [Era(0, 1, tuple(members))]
+        self.listed_leaders: Final = listed_leaders
+        self.eras: Final = [Era(0, 1, tuple(members), listed_leaders)]
         self._honest: Final = honest
         self.scheduled: int | None = None
         """The current epoch's last sequence B, once a reconfiguration is ordered (rule 27)."""

@@ -177,7 +177,8 @@ class Specification:
         fault = may_end_epoch(facts, sequence)
         if not fault:
             facts.scheduled = None
-            facts.eras.append(Era(facts.eras[-1].epoch + 1, sequence + 1, members))
+            epoch = facts.eras[-1].epoch + 1
+            facts.eras.append(Era(epoch, sequence + 1, members, facts.listed_leaders))
         return fault
 
     def installs(

@@ -97,6 +97,8 @@ def bound_of(scenario: Scenario, *, requests: int, **limits: Any) -> Bound:
         raise NotExplorable(f'only pbft, qbft and their subclasses can be explored, not "{name}"')
     if scenario.consensus.qbft is not None:
         raise NotExplorable("the search covers only QBFT's default rules: leave out consensus.qbft")
+    if scenario.consensus.leaders is not None:
+        raise NotExplorable("the search lets every validator lead: leave out consensus.leaders")
     if scenario.expect.checks:
         raise NotExplorable(
             "the search has no ledger, so it can't apply your checks: "

@@ -20,7 +20,8 @@ from chainsim.results.figures.validators.coalitions import (
     to_hold_lead,
 )
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
-from scenarios.plan.owners import named_owners, owner_of
+from scenarios.market.node_groups import owner_of
+from scenarios.plan.owners import named_owners
 from scenarios.schema import Scenario, Validator, configured_bound
 from scenarios.support.short_lists import capped
 from scenarios.values.units import show_duration

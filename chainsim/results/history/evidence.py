@@ -93,6 +93,8 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """The protocol's name; unset for PBFT."""
     quorum: Quorum | msgspec.UnsetType = msgspec.UNSET
     """The run's ``consensus.quorum``. A validator that follows it does not misbehave."""
+    leaders: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The validators that the chain lets lead; unset if all may."""
     sha256: str = ""
     """Checksum of the other fields. Detects corruption, not forgery."""
 
@@ -125,6 +127,7 @@ def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | 
         misbehaviour=misbehaviour,
         protocol=_protocol_field(origin.protocol),
         quorum=origin.committees[epoch].fault_bound.quorum or msgspec.UNSET,
+        leaders=origin.committees[epoch].listed_leaders or msgspec.UNSET,
     ).sealed()
 
 
@@ -219,7 +222,7 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
         return Verdict(False, f"the file's consensus window, {content.window}, is out of range")
     bound = FaultBound(quorum=content.quorum or None)
     try:
-        committee = Committee(content.epoch, content.committee, bound)
+        committee = Committee(content.epoch, content.committee, bound, content.leaders or ())
         before = content.committee_before
         earlier = committee.successor(content.epoch - 1, before) if before else None
     except ValueError as error:

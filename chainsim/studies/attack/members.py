@@ -9,10 +9,11 @@ from chainsim.results.figures.validators.coalitions import require_correct_quoru
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
 from scenarios.errors import did_you_mean
+from scenarios.market.node_groups import OWNER, group_selectors, owner_of
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.node_names import NodeNames
-from scenarios.plan.owners import OWNER, named_owners, owner_of
-from scenarios.plan.selectors import group_selectors, selected
+from scenarios.plan.owners import named_owners
+from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 
 

@@ -12,7 +12,7 @@ from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target, read_outage
 from chainsim.studies.stress.outages.untried import Gap
 from chainsim.support.text.names import shown_node
-from scenarios.plan.owners import OWNER
+from scenarios.market.node_groups import OWNER
 from scenarios.tables.metrics import METRICS
 
 BY_MONEY: Final = "value_failed_or_late"

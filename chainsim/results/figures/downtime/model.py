@@ -16,7 +16,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from scenarios.plan.owners import named_owners, owner_of
+from scenarios.market.node_groups import owner_of
+from scenarios.plan.owners import named_owners
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import OVERRIDES, Kind, Reliability
 from scenarios.values.units import HOUR_US

@@ -23,8 +23,8 @@ from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.market.committee import keyless_committee
+from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.plan.owners import owner_of
 from scenarios.plan.seats import planned_committees
 from scenarios.schema import Scenario, Validator, conduct, configured_bound, seats
 from scenarios.tables.expect_spec import Group

@@ -41,8 +41,8 @@ from chainsim.support.text.prose import first_few, listed
 from consensus.types import quorum_size
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
+from scenarios.market.node_groups import group_selectors
 from scenarios.places.sites import stated_standbys
-from scenarios.plan.selectors import group_selectors
 from scenarios.schema import Scenario, configured_bound, seats
 from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import MINUTE_US

@@ -14,7 +14,7 @@ from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import DAY_PATH
 from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.studies.stress.ranking import Ranking
-from scenarios.plan.owners import ALL_VALIDATORS
+from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.values.units import parse_duration, parse_start
 

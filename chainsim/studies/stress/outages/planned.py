@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.studies.planning.variation import MAX_GRID, Point
 from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_value
-from scenarios.plan.owners import ALL_VALIDATORS, OWNER
+from scenarios.market.node_groups import ALL_VALIDATORS, OWNER
 from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.values.units import parse_duration, parse_start

@@ -23,11 +23,12 @@ from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
 from scenarios.errors import did_you_mean
+from scenarios.market.node_groups import OWNER
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
 from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.plan.owners import OWNER, owners
+from scenarios.plan.owners import owners
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value

@@ -10,12 +10,12 @@ from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import did_you_mean
+from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import addressed_steps, entry_nodes
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.clients import active_parties
 from scenarios.plan.node_names import NodeNames
-from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.validation.placement import occupied_cities
