@@ -9,6 +9,7 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim.chain.database import Database
+from chainsim.chain.later_genesis import later_release_hint
 from chainsim.chain.packing import decompressed
 from chainsim.chain.schema import Row
 from consensus.crypto import SCHEMES, FastScheme, Scheme, Verifier
@@ -36,6 +37,8 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the keys derive from a scenario's seed, so that anyone can sign with them."""
     fast_keys: tuple[bytes, ...] = ()
     """The secrets of the scheme ``fast``, which has no public verification."""
+    later_release: str = ""
+    """The end of a message if the genesis has unknown fields, and not the chain's hash."""
 
     def verifier(self) -> Verifier:
         if self.signatures == FastScheme.name:
@@ -111,20 +114,25 @@ def read_origin(database: Database) -> Origin | None:
         return None
     try:
         [(*row, checksum)] = database.rows("origin")
-        if checksum != _checksum(tuple(row), dict(database.rows("meta"))):
+        meta: dict[str, str] = dict(database.rows("meta"))
+        if checksum != _checksum(tuple(row), meta):
             raise ValueError
         read_extent(database)
-        return _decoded(tuple(row))
-    except (ValueError, TypeError, RecursionError):
+        return _decoded(tuple(row), meta.get("chain"))
+    except (ValueError, TypeError, OverflowError, RecursionError):
         raise ValueError("the table origin or meta was changed after it was written") from None
 
 
-def _decoded(row: Row) -> Origin:
+def _decoded(row: Row, chain_id: str | None) -> Origin:
     packed, protocol, signatures, vote_type, evidence_rules, is_seeded, fast_keys, *_ = row
     if signatures not in SCHEMES or evidence_rules not in (None, *PROTOCOLS):
         raise ValueError
+    text = decompressed(packed)
+    genesis = msgspec.json.decode(text, type=Genesis)
+    has_own_hash = genesis.hash.hex() == chain_id
     return Origin(
-        genesis=msgspec.json.decode(decompressed(packed), type=Genesis),
+        genesis=genesis,
+        later_release="" if has_own_hash else later_release_hint("the genesis", text),
         protocol=str(protocol),
         signatures=signatures,
         vote_type=vote_type and str(vote_type),

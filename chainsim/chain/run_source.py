@@ -63,6 +63,8 @@ class RunSource:
         self.height: int = count if self._extent is None else self._extent.tip
 
     def slots(self) -> Iterator[Slot]:
+        if self.height and (hint := self.origin.later_release):
+            raise Damage(1, f"it doesn't follow from the stored genesis{hint}")
         orders = dict(BLOCK_TABLES)
         if self._extent is not None:
             orders.update(batches="height", checkpoints="height")

@@ -88,17 +88,19 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 def _export_genesis(run: str, target: Path | None) -> int:
     from chainsim.api.chains import block_source, read_genesis
+    from chainsim.chain.later_genesis import hint_for_files
     from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
 
     folder = Path(run)
     if is_validator(folder):  # it has a genesis before it has any block
         genesis = read_genesis(folder / run_folder.GENESIS)
+        hint = hint_for_files(folder / run_folder.GENESIS)
     else:
         folder = run_folder.find(run)
         try:
             with block_source(folder) as source:
-                genesis = source.origin.genesis
+                genesis, hint = source.origin.genesis, source.origin.later_release
         except Damage as damage:
             output.note(f"Nothing was exported, because the chain in {run} is damaged: {damage}.")
             return ExitCode.EXPECTATION
@@ -112,6 +114,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
         # It is ASCII, because a shell that garbles one accented name would change the chain's id.
         write_file(path, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii"))
     click.echo(path)
+    if hint:
+        output.note(f"warning: the export is incomplete{hint}.")
     output.note(f"This begins chain {genesis.hash.hex()[:8]}. {DISCLOSURE}")
     return ExitCode.OK
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import asdict
 
 from chainsim.api.chains import read_genesis
+from chainsim.chain.later_genesis import hint_for_files
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.checking import SignedFact, check_proof
 from chainsim.chain.proofs.facts import Unproven
@@ -52,13 +53,17 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
             "a proof needs --genesis FILE, from a source that you trust. The chain's operator "
             f"writes it with: {output.invocation()} export RUN --format genesis -o genesis.json"
         )
+    trusted = read_genesis(genesis)
     try:
-        signed = check_proof(proof, read_genesis(genesis))
+        signed = check_proof(proof, trusted)
     except Unproven as error:
+        problem = str(error)
+        if proof.chain != trusted.hash:
+            problem += hint_for_files(genesis)
         if as_json:
-            output.write_json({"file": path.as_posix(), "proven": False, "problem": str(error)})
+            output.write_json({"file": path.as_posix(), "proven": False, "problem": problem})
         else:
-            output.line(paragraph(f"✗ {path} proves nothing: {error}."))
+            output.line(paragraph(f"✗ {path} proves nothing: {problem}."))
         return ExitCode.EXPECTATION
     # A genesis doesn't say where its keys come from, and a proof's word on that can't be trusted.
     _show(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)

@@ -56,7 +56,11 @@ def replace(name: str, out: Path, hosts: Sequence[str], port: int) -> None:
 
 def apply(file: Path, folder: Path) -> None:
     """Moves one node's folder to the successor network that ``file`` defines."""
+    from chainsim.chain.later_genesis import hint_for_files
+
     found = definition.read(file, Definition)
+    if found.genesis.hash.hex() != found.chain and (hint := hint_for_files(file, kind=Definition)):
+        raise Refused(f"the successor's genesis doesn't have the hash that is stated for it{hint}")
     answers = move.apply(found, folder)
     _describe(found)
     output.write("".join(f"{line}\n" for line in answers))

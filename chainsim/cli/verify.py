@@ -74,11 +74,17 @@ def _folder(argument: str) -> Path | None:
 
 
 def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
+    from msgspec.structs import replace
+
     from chainsim.api.chains import read_genesis, verify_folder
+    from chainsim.chain.later_genesis import hint_for_files
 
     with options.refusing():
         trusted = None if genesis is None else read_genesis(genesis)
         result = verify_folder(folder, trusted, output.verified_blocks())
+    if genesis and trusted and result.problem and result.chain not in ("", trusted.hash.hex()):
+        message = result.problem.message + hint_for_files(genesis)
+        result = replace(result, problem=replace(result.problem, message=message))
     if as_json:
         output.write_json({"folder": folder.as_posix(), **result.as_json()})
     else:

@@ -197,6 +197,8 @@ class Source:
                 "transactions are not shown, and opening balances include their effects"
             )
         notes += (f"warning: {damage}" for damage in self._damage)
+        if self.origin and (hint := self.origin.later_release):
+            notes.append(f"warning: the stored genesis doesn't have this chain's hash{hint}")
         return tuple(sentences([note]) for note in notes)
 
     @cached_property

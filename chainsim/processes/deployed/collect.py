@@ -42,7 +42,13 @@ from chainsim.checks.results import outcome_of
 from chainsim.checks.suite import CheckSuite
 from chainsim.processes.deployed.admissions import Admissions
 from chainsim.processes.deployed.diagnosis import checked_records
-from chainsim.processes.deployed.folder import Folder, Unusable, is_folder, require_same_network
+from chainsim.processes.deployed.folder import (
+    Folder,
+    Unusable,
+    is_folder,
+    later_release_of,
+    require_same_network,
+)
 from chainsim.processes.deployed.history import SILENT_US, History
 from chainsim.processes.deployed.intents import INTENTS, Intents
 from chainsim.processes.deployed.routine import first_real_day
@@ -264,7 +270,7 @@ class Collection:
 
 def _survey(clients: Sequence[History], validators: Sequence[History], folder: Folder) -> Survey:
     """Checks the traces for gaps and clock skew, without validators whose traces begin late."""
-    survey = Survey(folder.spec, [*clients, *validators])
+    survey = Survey(folder.spec, [*clients, *validators], later_release_of(folder))
     kept = [each for each in validators if each.node not in survey.late]
     return survey if len(kept) == len(validators) else Survey(folder.spec, [*clients, *kept])
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.processes.deployed.archive import Archive
-from chainsim.processes.deployed.folder import DATA, Folder, Unusable
+from chainsim.processes.deployed.folder import DATA, Folder, Unusable, later_release_of
 from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from consensus.effects import Area
 from consensus.protocol import declaration_of
@@ -102,10 +102,13 @@ def _check_chain(folder: Folder, *files: tuple[Any, ...]) -> None:
         signed = (each for each in structs_in(records) if hasattr(each, "sequence"))
         chain = next((each.chain for each in signed if hasattr(each, "chain")), own)
         if chain != own:
-            raise OtherGenesis(
-                f"{folder.path / GENESIS} was changed: it describes the network {own[:8].hex()}, "
-                f"but the folder has the data of {chain[:8].hex()}. {_RESTORE}"
+            mismatch = (
+                f"describes the network {own[:8].hex()}, "
+                f"but the folder has the data of {chain[:8].hex()}"
             )
+            if hint := later_release_of(folder):
+                raise OtherGenesis(f"the genesis {mismatch}{hint}")
+            raise OtherGenesis(f"{folder.path / GENESIS} was changed: it {mismatch}. {_RESTORE}")
 
 
 def structs_in(value: object) -> Iterator[Any]:

@@ -15,7 +15,7 @@ from chainsim.checks.results import outcome_of
 from chainsim.processes.deployed import candidates, keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.driver import DeployedDriver
-from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable
+from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable, later_release_of
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Intents, is_conflict
 from chainsim.processes.deployed.intents import Result as Result  # noqa: PLC0414
@@ -86,7 +86,8 @@ def cosigning_keys(folder: Folder, cosigners: Sequence[Folder]) -> dict[str, Sig
     """The current key of each co-signing party. Raises ``Unusable``."""
     for other in cosigners:
         if other.spec.genesis.hash != folder.spec.genesis.hash:
-            raise Unusable(f"--cosigner: {other.path} belongs to another network")
+            hint = later_release_of(folder, other)
+            raise Unusable(f"--cosigner: {other.path} belongs to another network{hint}")
     return {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}
 
 
@@ -194,6 +195,7 @@ class OperatorClient(DeployedDriver):
             return (
                 f"this folder and {', '.join(others)} belong to different networks: compare their "
                 "genesis.json. After a recovery, every folder needs chainsim deploy --apply"
+                f"{later_release_of(self.folder)}"
             )
         if answers:
             return "; ".join(str(answers[id_]) for id_ in sorted(answers))

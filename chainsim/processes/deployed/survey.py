@@ -28,8 +28,10 @@ _Moment = tuple[int, NodeId]
 class Survey:
     """Finds gaps and clock skew in the nodes' traces. Raises ``Unusable`` for a damaged file."""
 
-    def __init__(self, spec: ChainSpec, histories: Sequence[History]) -> None:
+    def __init__(self, spec: ChainSpec, histories: Sequence[History], hint: str = "") -> None:
+        """``hint`` ends the error for a trace of another network."""
         self._spec: Final = spec
+        self._hint: Final = hint
         self._vote: Final = spec.declared.votes[-1].TYPE
         self._causes: Final[dict[tuple[object, ...], _Moment]] = {}
         """When each request and vote was first sent."""
@@ -119,7 +121,7 @@ class Survey:
     def _on_block(self, now: _Moment, block: Block) -> None:
         (at_us, node), height, spec = now, block.header.height, self._spec
         if any(vote.chain != spec.genesis.hash for vote in block.certificate.votes):
-            raise Unusable(f"the trace of {node} belongs to another network")
+            raise Unusable(f"the trace of {node} belongs to another network{self._hint}")
         self._executed[height].setdefault(node, at_us)
         if self._headers.setdefault((node, height), block.header.hash) != block.header.hash:
             self.replaced.add((node, height))

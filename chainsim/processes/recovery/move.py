@@ -25,6 +25,7 @@ from chainsim.processes.deployed.folder import (
     Unusable,
     address,
     is_folder,
+    later_release_of,
     require_empty,
 )
 from chainsim.processes.deployed.keys import generate
@@ -86,7 +87,8 @@ def apply(definition: Definition, path: Path) -> list[str]:
     if folder.spec.genesis.hash == genesis.hash:
         return [f"{path} already belongs to the successor network."]
     if folder.spec.genesis.hash != last.chain:
-        raise Unusable(f"{path} belongs neither to the successor network nor to its predecessor")
+        problem = f"{path} belongs neither to the successor network nor to its predecessor"
+        raise Unusable(problem + later_release_of(folder))
     has_node = (path / NODE_KEY).exists()
     _check_keys(
         definition,

@@ -187,6 +187,9 @@ def test_verify_tells_of_removed_data_and_of_a_changed_genesis(root) -> None:
     assert verify_folder(root / "v1").problem.message.endswith("superblock is missing")
     edit(root / "v0/genesis.json", '"amount": ', '"amount": 1')
     assert "genesis.json was changed" in verify_folder(root / "v0").problem.message
+    edit(root / "v0/genesis.json", '"window": ', '"rotation": "daily", "window": ')
+    message = verify_folder(root / "v0").problem.message
+    assert message.endswith("(rotation), so it may need a later release")
 
 
 async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blocks(

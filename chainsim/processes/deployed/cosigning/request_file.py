@@ -17,7 +17,13 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed.cosigning import signers_needed
 from chainsim.processes.deployed.cosigning.request_text import block_time, describe, printable
-from chainsim.processes.deployed.folder import NEXT_KEY, PARTY_KEY, Folder, Unusable
+from chainsim.processes.deployed.folder import (
+    NEXT_KEY,
+    PARTY_KEY,
+    Folder,
+    Unusable,
+    later_release_of,
+)
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_file
 from chainsim.support.text.columns import aligned
@@ -80,7 +86,8 @@ class RequestFile:
         for path in paths:
             stored, transaction = _load(path)
             if stored.chain != folder.spec.genesis.hash:
-                raise Unusable(f"{path} is a request for another network than {folder.path}")
+                hint = later_release_of(folder)
+                raise Unusable(f"{path} is a request for another network than {folder.path}{hint}")
             copy = cls(folder, path, stored.sender, transaction)
             request = request or copy
             if copy.digest != request.digest:

@@ -1,0 +1,61 @@
+"""Tells a genesis that a later release may have written from one that was changed.
+
+Decoding drops the fields that this release doesn't know. The hash covers all fields, so such a
+genesis seems to begin another chain, although nothing is wrong with it. Whoever finds that a stored
+genesis has the wrong hash appends a hint from this module to the message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from chainsim import __version__
+from chainsim.support.text.json_input import decode_json, with_plain_integers
+from nodes.ledger.genesis import Genesis
+from scenarios.errors import join, printable
+from scenarios.support.short_lists import listed
+from scenarios.support.unicode_files import read_unicode
+
+
+def later_release_hint(subject: str, text: bytes | str, kind: type[Any] = Genesis) -> str:
+    """The end of a message, beginning with "; ", if the JSON ``text`` has fields that ``kind``
+    lacks; otherwise "". Raises ``ValueError`` if the text is no ``kind``."""
+    stored, decoded = decode_json(text, object), decode_json(text, kind)
+    fields = list(dict.fromkeys(_unknown_fields(stored, decoded, "")))
+    if not fields:
+        return ""
+    return (
+        f"; {subject} has fields that chainsim {__version__} doesn't know "
+        f"({printable(listed(fields))}), so it may need a later release"
+    )
+
+
+def hint_for_files(*paths: Path, kind: type[Any] = Genesis) -> str:
+    """The ``later_release_hint`` of the first file that has one."""
+    for path in paths:
+        try:
+            hint = later_release_hint(str(path), with_plain_integers(read_unicode(path)), kind)
+        except (OSError, ValueError):
+            continue  # The caller's own message stands without a hint.
+        if hint:
+            return hint
+    return ""
+
+
+def _unknown_fields(stored: object, decoded: object, path: str) -> Iterator[str]:
+    """Yield the paths, without indexes, of the keys in ``stored`` that decoding has dropped."""
+    if isinstance(stored, list) and isinstance(decoded, tuple | list):
+        for stored_item, decoded_item in zip(stored, decoded, strict=False):
+            yield from _unknown_fields(stored_item, decoded_item, path)
+    elif isinstance(stored, dict) and isinstance(decoded, msgspec.Struct):
+        values = msgspec.structs.astuple(decoded)
+        known = dict(zip(decoded.__struct_encode_fields__, values, strict=True))
+        for key, value in stored.items():
+            if key in known:
+                yield from _unknown_fields(value, known[key], join(path, key))
+            elif key != decoded.__struct_config__.tag_field:
+                yield join(path, key)
