@@ -57,16 +57,19 @@ def load(
     *,
     report: Report | None = None,
     stored: bool = False,
+    to_end: bool = False,
 ) -> Scenario:
     """Load a shipped scenario, or a file if ``argument`` contains "/" or ends in ".toml".
 
     ``overrides`` are ``PATH=VALUE`` strings applied in order, followed by ``seed``. Any invalid
     input raises ``ScenarioErrors``. ``report`` receives a summary of each data file, and warnings.
-    ``stored`` is for the scenario of a run folder.
+    ``stored`` is for the scenario of a run folder. ``to_end`` says that the caller will simulate
+    the whole duration, and refuses one that is too long for that.
     """
     folder = None if argument in shipped() else Path(argument).parent
+    text = read_text(argument)
     return load_text(
-        read_text(argument), argument, overrides, seed, folder, report=report, stored=stored
+        text, argument, overrides, seed, folder, report=report, stored=stored, to_end=to_end
     )
 
 
@@ -92,13 +95,14 @@ def load_text(
     *,
     report: Report | None = None,
     stored: bool = False,
+    to_end: bool = False,
 ) -> Scenario:
     """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
     against ``folder``, by default the current directory."""
     settings = [parse_setting(override) for override in overrides]
     if seed is not None:
         settings.append(parse_setting(f"seed={seed}"))
-    request = LoadRequest(text, source, tuple(settings), folder or Path(), report, stored)
+    request = LoadRequest(text, source, tuple(settings), folder or Path(), report, stored, to_end)
     return older_schemas.load_guessing_days(partial(_load, request))
 
 

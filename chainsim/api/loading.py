@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -36,6 +37,7 @@ def load(
     *,
     command: str | None = None,
     to_run: bool = False,
+    is_watched: bool = False,
     report: Report | None = None,
     stored: bool = False,
 ) -> Scenario:
@@ -43,12 +45,15 @@ def load(
 
     ``command`` and ``overrides`` must come from the user, since they may start an external
     protocol. ``to_run`` refuses an external protocol that the user hasn't named, and warns of a
-    long run. ``report`` receives a summary of each data file, and warnings. ``stored`` is for a
-    run folder's file.
+    long run. It also refuses a duration that no run can reach, unless the run ``is_watched`` by a
+    user who can end it. ``report`` receives a summary of each data file, and warnings. ``stored``
+    is for a run folder's file.
     """
     named = [] if command is None else [commands.setting(command)]
+    to_end = to_run and not is_watched
     try:
-        scenario = _loaded(source, [*named, *commands.resolved(overrides)], seed, report, stored)
+        changes = [*named, *commands.resolved(overrides)]
+        scenario = _loaded(source, changes, seed, report, stored=stored, to_end=to_end)
     except ScenarioErrors as errors:
         raise Refused(listed(errors)) from None
     if to_run:
@@ -61,29 +66,37 @@ def load(
 
 
 def _loaded(
-    source: Source, overrides: list[str], seed: int | None, report: Report | None, stored: bool
+    source: Source,
+    overrides: list[str],
+    seed: int | None,
+    report: Report | None,
+    *,
+    stored: bool,
+    to_end: bool,
 ) -> Scenario:
+    load_file = partial(loader.load, overrides=overrides, seed=seed, report=report, to_end=to_end)
+    load_text = partial(
+        loader.load_text, overrides=overrides, seed=seed, report=report, to_end=to_end
+    )
     if isinstance(source, Scenario):
-        return _generated(loader.resolved_toml(source), source.name, overrides, seed, report)
+        return _generated(load_text, loader.resolved_toml(source), source.name)
     if isinstance(source, Mapping):
-        return _generated(to_toml(plain(source, "")), "scenario", overrides, seed, report)
+        return _generated(load_text, to_toml(plain(source, "")), "scenario")
     if isinstance(source, os.PathLike):
-        return loader.load(as_argument(Path(source)), overrides, seed, report=report, stored=stored)
+        return load_file(as_argument(Path(source)), stored=stored)
     if not isinstance(source, str):
         raise Refused(
             f"expected a scenario's name, path, text or dict, got {type(source).__name__}"
         )
     if "\n" in source:
-        return loader.load_text(source, "scenario", overrides, seed, report=report)
-    return loader.load(source, overrides, seed, report=report)
+        return load_text(source, "scenario")
+    return load_file(source)
 
 
-def _generated(
-    text: str, name: str, overrides: list[str], seed: int | None, report: Report | None
-) -> Scenario:
+def _generated(load_text: Callable[[str, str], Scenario], text: str, name: str) -> Scenario:
     """Loads generated scenario text; errors omit line numbers, since the user never saw it."""
     try:
-        return loader.load_text(text, name, overrides, seed, report=report)
+        return load_text(text, name)
     except ScenarioErrors as found:
         errors = (msgspec.structs.replace(error, line=None) for error in found.errors)
         raise ScenarioErrors(name, errors) from None

@@ -46,13 +46,18 @@ def time_of(text: str | None, scenario: Scenario, *, live: bool) -> int | None:
         raise Refused(f"--at: {error}") from None
 
 
-def possible(*, as_json: bool) -> bool:
-    """Whether the dashboard can be shown: there is a usable terminal and no ``--json``."""
+def has_terminal() -> bool:
+    """Whether there is a terminal in which the dashboard can be drawn."""
     from chainsim.dashboard.drawing import terminal
 
+    return terminal.usable()
+
+
+def possible(*, as_json: bool) -> bool:
+    """Whether the dashboard can be shown: there is a usable terminal and no ``--json``."""
     if as_json:
         return False
-    if terminal.usable():
+    if has_terminal():
         return True
     output.note("No terminal for the dashboard: events are printed as lines.")
     return False

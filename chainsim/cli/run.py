@@ -275,7 +275,10 @@ def _check_single(request: Request) -> None:
 
 def _load(request: Request, source: str) -> Scenario:
     """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
-    loaded = load(source, request.overrides, request.seed, to_run=not request.real)
+    is_watched = request.live and not request.as_json and dashboard.has_terminal()
+    loaded = load(
+        source, request.overrides, request.seed, to_run=not request.real, is_watched=is_watched
+    )
     _further_checks(request, loaded)
     if not request.real:
         return loaded

@@ -28,13 +28,15 @@ def load(
     seed: int | None = None,
     *,
     to_run: bool = False,
+    is_watched: bool = False,
     files: Callable[[str], None] | None = None,
     preview: bool = False,
 ) -> Scenario:
     """Loads a scenario by name or path. Raises ``Refused`` listing all its errors.
 
     ``overrides`` must come from the command line, since they may start an external protocol.
-    ``to_run`` refuses an external protocol that the command line doesn't name. ``files`` prints the
+    ``to_run`` refuses an external protocol that the command line doesn't name, and a duration that
+    no run can reach unless the run ``is_watched`` in the dashboard. ``files`` prints the
     summary of each data file, and with ``preview`` also its first rows and totals in sentences.
     Without it, only the warnings that concern the run are printed.
     """
@@ -47,7 +49,13 @@ def load(
     command = own_protocol.COMMAND.get()
     read: list[FileSummary | str] = []
     scenario = loading.load(
-        argument, overrides, seed, command=command, to_run=to_run, report=read.append
+        argument,
+        overrides,
+        seed,
+        command=command,
+        to_run=to_run,
+        is_watched=is_watched,
+        report=read.append,
     )
     previews = _previews(scenario, read) if preview else {}
     for index, item in enumerate(read):

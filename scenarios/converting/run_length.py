@@ -1,4 +1,4 @@
-"""Refuses a run that is too long to plan, before anything lists its days.
+"""Refuses a run that is too long to simulate to its end, before anything lists its days.
 
 Idle time costs nothing, so a long duration alone is valid. Only work on every day makes it absurd.
 """
@@ -28,7 +28,8 @@ def length_problem(scenario: Scenario) -> str:
         years = MAX_DURATION_US // (365 * CLOCK_DAY_US)
         return f"the limit is {years:,} years; shorten the run"
     day_us = scenario.calendar.day
-    planned_us = scenario.plan_until or scenario.duration
+    # A saved test keeps its generous plan, but simulates only the time that it used.
+    planned_us = min(scenario.plan_until or scenario.duration, scenario.duration)
     # Validation reports a day without length.
     if not day_us or planned_us // day_us <= MAX_WORKING_DAYS:
         return ""

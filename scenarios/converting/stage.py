@@ -204,9 +204,11 @@ def convert(expanded: Expanded) -> Converted:
 
 
 def _refuse_endless(scenario: Scenario, read: Read) -> None:
-    """Raises ``ScenarioErrors`` at once, because validation would go through all the days. A stored
-    run, which may have been interrupted, always opens."""
-    if not read.request.is_stored and (problem := length_problem(scenario)):
+    """Raises ``ScenarioErrors`` at once, because validation would go through all the days. A test
+    or a user who ends the run may give any duration, and a stored run always opens."""
+    if read.request.is_stored or not read.request.runs_to_end:
+        return
+    if problem := length_problem(scenario):
         raise ScenarioErrors(read.request.name, [ScenarioError("duration", problem)])
 
 

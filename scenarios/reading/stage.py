@@ -26,6 +26,7 @@ class LoadRequest(msgspec.Struct, frozen=True):
     folder: Path
     report: Report | None
     is_stored: bool
+    runs_to_end: bool
 
 
 class Read(msgspec.Struct, frozen=True):
