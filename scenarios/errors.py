@@ -6,13 +6,13 @@ import datetime
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
-from difflib import get_close_matches
+from heapq import nlargest
 from typing import Any, Final
 
 import msgspec
 
 MAX_LISTED = 20
-"""Maximum number of valid names that an error lists when none is a close match."""
+"""Maximum number of valid names that an error lists when none is misspelt."""
 
 
 class ScenarioError(msgspec.Struct, frozen=True):
@@ -80,35 +80,65 @@ def option_advice(option: str) -> str:
     return f", add {option} beside the file"
 
 
-def nearest(wrong: str, known: Iterable[str]) -> str:
-    """A hint such as ``; did you mean "mof"?``, or "" if no name has or resembles the word."""
-    names = {name.lower(): name for name in sorted(known, reverse=True)}
-    longer = [name for name in sorted(names, key=len) if wrong.lower() in name.split()]
-    near = longer or get_close_matches(wrong.lower(), names, n=1, cutoff=0.6)
-    return f'; did you mean "{names[near[0]]}"?' if near else ""
-
-
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
-    """A hint for a misspelt name: the closest match, or else all known names if they are few."""
+    """The end of an error about an unknown name: its right spelling, or else the known names."""
     names = sorted(set(known))
-    listed = f"; known: {', '.join(names)}" if 0 < len(names) <= MAX_LISTED else ""
-    return nearest(wrong, names) or listed
+    return typing_hint(wrong, names) or _known_names(wrong, names)
 
 
-def typing_hint(wrong: str, commands: Iterable[str]) -> str:
-    """A hint like that of ``nearest``, if exactly one command is one typing error away. A looser
-    match can mean the opposite, as ``revoke`` does for ``revive``."""
-    near = {command for command in commands if is_mistyped(wrong, command)}
-    return f'; did you mean "{near.pop()}"?' if len(near) == 1 else ""
+def _known_names(wrong: str, names: list[str]) -> str:
+    """List the names. Of too many, prefer those that contain ``wrong``, or begin as it does."""
+    if len(names) <= MAX_LISTED:
+        return f"; known: {', '.join(names)}" if names else ""
+    word = _spelling(wrong)
+
+    def likeness(name: str) -> tuple[bool, int]:
+        spelling = _spelling(name)
+        return word in spelling, _shared_length(word, spelling)
+
+    chosen = sorted(nlargest(MAX_LISTED // 2, names, key=likeness))
+    return f"; known: {', '.join(chosen)} and {len(names) - len(chosen):,} more"
+
+
+def typing_hint(wrong: str, known: Iterable[str]) -> str:
+    """A hint such as ``; did you mean "mof"?`` if ``wrong`` misspells a name; otherwise "".
+
+    This is the only source of such hints. It requires that exactly one name is at most one typing
+    error away, because users follow a hint, and a looser match can mean the opposite: ``revoke``
+    for ``revive``, ``max_`` for ``min_``, or ``countries`` for ``barred_countries``.
+    """
+    near = sorted(name for name in known if is_mistyped(wrong, name))
+    same = [name for name in near if _spelling(name) == _spelling(wrong)]
+    candidates = same or near
+    if len(set(map(_spelling, candidates))) != 1:
+        return ""
+    # A name may be known in several forms, such as "finality_p99" and "finality p99".
+    meant = max(candidates, key=lambda name: len(set(name) & set(wrong)))
+    return f'; did you mean "{meant}"?'
 
 
 def is_mistyped(wrong: str, right: str) -> bool:
-    """Whether words differ, apart from case, in at most one letter or one swap of neighbours."""
-    wrong, right = wrong.lower(), right.lower()
-    while wrong and wrong[:1] == right[:1]:
-        wrong, right = wrong[1:], right[1:]
+    """Whether words differ in at most one letter or one swap of neighbours. Case doesn't count,
+    nor whether a space, a hyphen or an underscore separates their parts."""
+    wrong, right = _spelling(wrong), _spelling(right)
+    if max(len(wrong), len(right)) <= 2:  # Nearly all such names are one letter apart.
+        return wrong == right
+    shared = _shared_length(wrong, right)
+    wrong, right = wrong[shared:], right[shared:]
     swapped = wrong[:2][::-1] + wrong[2:]
     return right in (wrong[1:], swapped) or right[1:] in (wrong, wrong[1:])
+
+
+def _shared_length(first: str, second: str) -> int:
+    """The number of letters with which both words begin."""
+    length = 0
+    while length < min(len(first), len(second)) and first[length] == second[length]:
+        length += 1
+    return length
+
+
+def _spelling(name: str) -> str:
+    return name.lower().replace("_", " ").replace("-", " ")
 
 
 def by_group(groups: Mapping[str, Sequence[str]]) -> list[str]:

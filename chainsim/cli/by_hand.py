@@ -56,7 +56,7 @@ def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
     kinds = [line for line in faults if line in EXAMPLES]
     if strays and kinds:
         line = shell.quote(" ".join((kinds[-1], *strays)))
-        raise Refused(f'there is no scenario "{strays[0]}"; did you mean {FAULT} {line}?')
+        raise Refused(f'there is no scenario "{strays[0]}"; a fault needs quotes: {FAULT} {line}')
 
 
 def with_options(

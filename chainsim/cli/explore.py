@@ -39,8 +39,19 @@ class StrategyChoice(click.Choice[str]):
         return WITH_NETWORK if self._needs_network else OFFERED
 
 
+def _require_scenario(context: click.Context, _: click.Parameter, name: str | None) -> str | None:
+    """Refuses a missing scenario, and names a shipped one to start with."""
+    if name is None and not context.resilient_parsing:
+        start = f"{output.invocation()} explore"
+        context.fail(
+            f"Missing argument 'NAME|FILE'. To test a protocol, start with `{start} "
+            f"explore-protocol`; to test a market, with `{start} explore-money`."
+        )
+    return name
+
+
 @click.command("explore")
-@click.argument("scenario", metavar="NAME|FILE")
+@click.argument("scenario", metavar="NAME|FILE", required=False, callback=_require_scenario)
 @click.option(
     "--seeds",
     metavar="N[:M]",

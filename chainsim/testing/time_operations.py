@@ -29,7 +29,7 @@ from chainsim.testing.readings import Readings
 from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import MessageMoved, Record
-from scenarios.errors import nearest
+from scenarios.errors import typing_hint
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 
@@ -103,7 +103,9 @@ class TimeOperations(Readings, ABC):
         events = (*EVENTS, *self._simulation.context.protocol.milestones)
         if event not in events:
             listed = ", ".join(sorted(set(events)))
-            raise WrongUse(f'unknown event "{event}"{nearest(event, events)}\n  events: {listed}')
+            raise WrongUse(
+                f'unknown event "{event}"{typing_hint(event, events)}\n  events: {listed}'
+            )
         if filters.node is not None:
             filters = filters._replace(node=self._host(filters.node).id)
         watch = Watch(event, filters, count, self._stepper.history.replayed)

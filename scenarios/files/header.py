@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from scenarios.errors import did_you_mean, nearest, quoted
+from scenarios.errors import did_you_mean, quoted, typing_hint
 from scenarios.files.extent import DEEPEST_HEADER
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
@@ -287,7 +287,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
     shown = f"the header is taken to be: {', '.join(names)[:200]}"
     if lacking[0] in options.columns:
         name = str(options.columns[lacking[0]])
-        text = f'no column "{name}"{nearest(name, names)}; {shown}'
+        text = f'no column "{name}"{typing_hint(name, names)}; {shown}'
         return FileError(text, line, remedy=Remedy.OPTION)
     read = {n: key for n, (key, _) in header.places.items()}
     for n, key in list(read.items()):

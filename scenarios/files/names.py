@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final
 
-from scenarios.errors import did_you_mean, quoted
+from scenarios.errors import did_you_mean, quoted, typing_hint
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
 from scenarios.files.locales.cldr import Codes
@@ -167,7 +167,8 @@ def firm(cell: CellEntry, options: Reading, created: list[str]) -> str:
     if party := directory.party(name):
         return party
     if str(cell.value) not in options.names and (near := directory.misspelt(name)):
-        text = f'unknown party "{name}"; did you mean "{near}"? To add it as a new dealer'
+        hint = typing_hint(name, [near]) or f'; the scenario has "{near}".'
+        text = f'unknown party "{name}"{hint} To add it as a new dealer'
         raise OptionNeeded(text, cell.line, cell.column, names={name: name})
     created.append(directory.add_party(name, "dealer"))
     return created[-1]

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, did_you_mean, join, nearest
+from scenarios.errors import ScenarioError, did_you_mean, join, typing_hint
 from scenarios.support import shell
 from scenarios.support.paths import is_file
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
@@ -118,13 +117,7 @@ def _spelling_hint(new: str, ids: list[str]) -> str:
     """A hint at the id of which ``new`` is probably a misspelling, or ""."""
     if any(_SERIAL.sub("#", it) == _SERIAL.sub("#", new) for it in ids):
         return ""
-    letters = Counter(new.lower())
-    # Close ids differ in the order of their letters, and by at most one letter on each side.
-    pairs = ((it, Counter(it.lower())) for it in ids)
-    close = [
-        it for it, other in pairs if max((letters - other).total(), (other - letters).total()) < 2
-    ]
-    return nearest(new, close)
+    return typing_hint(new, ids)
 
 
 def _has_ids(value: Any) -> bool:

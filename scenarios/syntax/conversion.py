@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec import inspect
 
-from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, nearest, quoted
+from scenarios.errors import ScenarioError, join, kind_of, quoted, typing_hint
 from scenarios.syntax import field_remedies as remedies
 from scenarios.syntax.type_names import CHOICES, bounds, wanted
 from scenarios.values.units import NUMERIC_UNITS, UNITS, UnitError
@@ -103,9 +103,12 @@ class Converter:
         if kind is None:
             return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
         if not isinstance(kind, str) or kind not in family:
-            hint = remedies.for_kind(str(kind), family) or did_you_mean(str(kind), family)
-            known = "" if hint.startswith("; known") else f" (known: {', '.join(sorted(family))})"
-            return self.reject(join(path, "kind"), f"unknown kind {quoted(kind)}{hint}{known}")
+            hint = remedies.for_kind(str(kind), family) or typing_hint(str(kind), family)
+            names = ", ".join(sorted(family))
+            known = f" (known: {names})" if hint else f"; known: {names}"
+            return self.reject(
+                join(path, "kind"), f"unknown kind {quoted(kind)}{hint.rstrip('.')}{known}"
+            )
         return self._fields(family[kind], value, path, skip="kind")
 
     def _fields(self, cls: type, table: dict[str, Any], path: str, skip: str) -> Any:
@@ -335,6 +338,6 @@ def _string_problem(type_: inspect.StrType, value: Any) -> str:
     # fullmatch on the pattern between its anchors: "$" alone would let a newline through.
     if type_.pattern is not None and not re.fullmatch(type_.pattern.strip("^$"), value):
         choices = CHOICES.fullmatch(type_.pattern)
-        hint = nearest(value, choices[1].split("|")) if choices else ""
+        hint = typing_hint(value, choices[1].split("|")) if choices else ""
         return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
     return ""

@@ -13,7 +13,7 @@ from typing import Any, Final, get_args
 from msgspec import inspect
 
 from nodes.ledger.conventions.terms import Frequency
-from scenarios.errors import join, nearest, quoted
+from scenarios.errors import join, quoted, typing_hint
 from scenarios.tables.table import REGULATORS, means_regulator
 
 Homes = Mapping[str, list[str]]
@@ -46,13 +46,12 @@ def homes_of(root: inspect.StructType) -> Homes:
 
 
 def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) -> str:
-    """Name the table in which ``key`` belongs, and the nearest or else all ``known`` fields."""
-    near = nearest(key, known)
-    hint = near or f"; known: {', '.join(sorted(known))}"
+    """Name the table in which ``key`` belongs, and its right spelling or all ``known`` fields."""
+    hint = typing_hint(key, known) or f"; known: {', '.join(sorted(known))}"
     if "" in homes.get(key, ()):
         return f"; for the top-level {key}, move the line above the first [header]{hint}"
     if key in homes:
-        return f"; {key} is a field of {' and '.join(f'[{it}]' for it in homes[key])}{near}"
+        return f"; {key} is a field of {' and '.join(f'[{it}]' for it in homes[key])}{hint}"
     if isinstance(value, dict) and len(value.keys() & known) > 1:
         return "; remove this header, and write its keys one level up"
     return hint
@@ -61,12 +60,16 @@ def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) 
 def for_kind(word: str, family: Mapping[str, type]) -> str:
     """Name the kind in ``family`` of which ``word`` is a synonym, or the few with such a field."""
     word = word.lower()
-    kinds = [kind for kind in family if word in _SYNONYMS.get(kind, ())]
-    if not kinds:
-        for kind, table in family.items():
-            if word in getattr(table, "__struct_encode_fields__", ()):
-                kinds.append(kind)
-    return f"; did you mean {' or '.join(map(quoted, kinds))}?" if 1 <= len(kinds) <= 3 else ""
+    for kind in family:
+        if word in _SYNONYMS.get(kind, ()):
+            return f"; the kind for that is {quoted(kind)}."
+    kinds = []
+    for kind, table in family.items():
+        if word in getattr(table, "__struct_encode_fields__", ()):
+            kinds.append(kind)
+    if 1 <= len(kinds) <= 3:
+        return f"; it is a field of {' and '.join(map(quoted, kinds))}."
+    return ""
 
 
 def for_array(item: inspect.Type, value: Any, path: str) -> str:
@@ -91,7 +94,7 @@ def for_string(value: Any) -> str:
 
 
 def for_choice(choices: Collection[Any], value: Any) -> str:
-    """Name the nearest of the ``choices``, or the limit behind those of a coupon frequency."""
+    """Name the misspelt one of the ``choices``, or the limit behind those of a coupon frequency."""
     if set(choices) == set(get_args(Frequency)):
         return (
             "; give the number of coupons in a year. Periods of a number of days, such as 182, "
@@ -99,7 +102,7 @@ def for_choice(choices: Collection[Any], value: Any) -> str:
         )
     if "licensor" in choices and means_regulator(value):
         return f"; {REGULATORS}"
-    return nearest(value, map(str, choices)) if isinstance(value, str) else ""
+    return typing_hint(value, map(str, choices)) if isinstance(value, str) else ""
 
 
 def unquoted(value: Any) -> bool | int | Decimal | None:

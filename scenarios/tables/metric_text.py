@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from scenarios.errors import nearest, quoted
+from scenarios.errors import did_you_mean, quoted, typing_hint
 from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS
 from scenarios.values.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
 
@@ -26,8 +26,13 @@ def unknown_figure(text: str) -> str:
     # Other tools call the time to finality "latency", and put the percentile first.
     words = re.split("[ _]+", text.lower().replace("latency", "finality").replace("median", "p50"))
     meant = (it.label for name, it in METRICS.items() if {*name.split("_")} == {*words})
-    hint = nearest(next(meant, text), [*METRICS, *(metric.label for metric in METRICS.values())])
-    return f"unknown figure {quoted(text)}{hint or '; docs/reference/figures.md lists all'}"
+    if label := next(meant, None):
+        return f"unknown figure {quoted(text)}; its name here is {quoted(label)}"
+    labels = [metric.label for metric in METRICS.values()]
+    hint = typing_hint(text, [*METRICS, *labels])
+    if not hint:
+        hint = f"{did_you_mean(text, labels)}; docs/reference/figures.md lists all"
+    return f"unknown figure {quoted(text)}{hint}"
 
 
 def comparable(name: str, value: int | str) -> int | None:

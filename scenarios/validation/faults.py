@@ -8,7 +8,7 @@ from consensus.errors import ConfigurationError
 from consensus.protocol import PROTOCOLS, is_withheld
 from nodes.byzantine import is_users
 from nodes.ledger.transactions import ValidatorUpdate
-from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
@@ -50,7 +50,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
         when = fault.when
         if isinstance(when, When) and whole(when.event) and when.event not in events:
             known = f"expected one of {', '.join(events)}, got {quoted(when.event)}"
-            yield ScenarioError(f"{path}.when.event", known + nearest(when.event, events))
+            yield ScenarioError(f"{path}.when.event", known + typing_hint(when.event, events))
         if whole(fault):
             try:
                 fault.meant_for(protocol).check_messages(protocol)

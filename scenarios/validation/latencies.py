@@ -6,14 +6,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final
 
-from scenarios.errors import (
-    ScenarioError,
-    did_you_mean,
-    nearest,
-    printable,
-    quoted,
-    typing_hint,
-)
+from scenarios.errors import ScenarioError, printable, quoted, typing_hint
 from scenarios.places.cities import (
     CityMatrix,
     city_matrix,
@@ -57,7 +50,7 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
     if isinstance(latency, str) and latency not in matrix_names():
         others = 'write a duration like "50ms", a table with a kind, or the name of a data file'
         known = ", ".join(matrix_names())
-        hint = nearest(latency, matrix_names()) or f"; name one of {known}, or {others}"
+        hint = typing_hint(latency, matrix_names()) or f"; name one of {known}, or {others}"
         yield ScenarioError("network.latency", f"unknown city matrix {quoted(latency)}{hint}")
     matrix = valid_matrix(scenario)
     if matrix is None:
@@ -94,9 +87,7 @@ def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[Scen
             continue
         hint = typing_hint(city, matrix.cities)
         if not hint:
-            hint = did_you_mean(city, matrix.cities)
-            hint = hint or f"; known: {listed(matrix.cities, MAX_CITIES)}"
-            hint += remedy + lines
+            hint = f"; known: {listed(sorted(matrix.cities), MAX_CITIES)}{remedy}{lines}"
             lines = ""
         message = f"unknown city {printable(quoted(city))}{hint}"
         yield ScenarioError(path, message, has_lines="\n" in hint)

@@ -18,7 +18,7 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.market.genesis import cheap_keys
@@ -223,11 +223,15 @@ def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> st
         for it in validators
     }
     with_id = ".".join(map(names.selector, selector.rsplit(".", 1)))  # as in "East Bank.desk"
-    hint = nearest(selector, () if "." in selector else [*known, *groups])
-    hint = hint or nearest(with_id, names.ids)
+    hint = typing_hint(selector, () if "." in selector else [*known, *groups])
+    hint = hint or typing_hint(with_id, names.ids)
     for name, group in groups.items():
         hint = hint if name in known else hint.replace(f'"{name}"', f'"{group}"')
-    hint = hint or nearest(selector, dict(names.named).values()).replace('"?', '", in quotes?')
+    for full_name in dict(names.named).values():
+        # A typed fault ends a name at its first space.
+        if not hint and selector.lower() in full_name.lower().split():
+            hint = f'; a name with spaces is written like "{full_name}", in quotes'
+    hint = hint or typing_hint(selector, dict(names.named).values())
     hint = hint or did_you_mean(selector, names.ids if what == "node" else known)
     if "," in selector or selector.isdecimal():  # as in a typed fault
         hint = '; for several, write nodes = ["a", "b"] or node = "random:2"'

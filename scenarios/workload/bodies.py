@@ -322,7 +322,8 @@ def _role(value: Any, path: str, report: Report) -> str:
     if not isinstance(value, str):
         raise UnitError("expected a string")
     if value not in PARTY_ROLES:
-        report(path, f"unknown role {quoted(value)}{for_choice(PARTY_ROLES, value)}")
+        hint = for_choice(PARTY_ROLES, value) or f"; known: {', '.join(sorted(PARTY_ROLES))}"
+        report(path, f"unknown role {quoted(value)}{hint}")
     return PARTY_ROLES.get(value, value)
 
 

@@ -14,7 +14,14 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
-from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
+from scenarios.errors import (
+    ScenarioError,
+    WithRemedy,
+    did_you_mean,
+    option_advice,
+    quoted,
+    typing_hint,
+)
 from scenarios.syntax.party_names import NameIndex
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import parse_amount
@@ -181,7 +188,7 @@ class Directory:
             if ids:
                 text = f"{quoted(name)} may be {' or '.join(ids)}; {remedy}"
             else:
-                hint = nearest(name, self._owned) if len(self._unknown) < 20 else ""
+                hint = typing_hint(name, self._owned) if len(self._unknown) < 20 else ""
                 text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from difflib import get_close_matches
 from typing import Final
 
 from chainsim.dashboard.model.live_run import Condition
 from chainsim.trace import records
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached, Record
+from scenarios.errors import typing_hint
 
 REACHED: Final = (
     "pre-prepare-accepted",
@@ -93,6 +93,5 @@ def _condition(event: str, node: str, numbers: dict[str, int]) -> Condition:
 
 
 def _unknown(what: str, word: str, known: Collection[str]) -> str:
-    near = get_close_matches(word, list(known), n=1)
-    hint = f'; did you mean "{near[0]}"?' if near else f"; one of {', '.join(known)}"
+    hint = typing_hint(word, known) or f"; one of {', '.join(known)}"
     return f'unknown {what} "{word}"{hint}'

@@ -13,7 +13,7 @@ from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSumma
 from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
 from chainsim.support.exit_codes import Refused
 from scenarios.converting.limits import EXAMPLE, read_limit
-from scenarios.errors import nearest
+from scenarios.errors import typing_hint
 from scenarios.market.genesis import cheap_genesis
 from scenarios.rewriting.verb_amounts import amounts_of
 from scenarios.schema import Scenario
@@ -31,7 +31,10 @@ def named_complaints(
     known = [*CHECK_GROUPS, *(it.name for it in RANKS), *(scenario.expect.checks or ())]
     for name in names:
         if name not in known and not is_limit(name):
-            hint = nearest(name, known) or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
+            hint = (
+                typing_hint(name, known)
+                or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
+            )
             raise Refused(f'unknown check "{name}"{hint}')
     lines = [
         f"{check.name}: {check.detail}"

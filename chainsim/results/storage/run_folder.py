@@ -6,13 +6,13 @@ import json
 import os
 from collections.abc import Collection
 from contextlib import suppress
-from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
+from scenarios.errors import typing_hint
 from scenarios.support.paths import has_folder
 from scenarios.support.short_lists import listed
 
@@ -152,8 +152,7 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if matching:
         shown = listed(matching, 5, " …")
         raise RunNotFound(f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}')
-    near = get_close_matches(argument, names, n=1)
-    hint = f'; did you mean "{near[0]}"?' if near else f"; {runs}/ holds {len(names)} runs"
+    hint = typing_hint(argument, names) or f"; {runs}/ holds {len(names)} runs"
     raise RunNotFound(f'run "{argument}" was not found{hint}')
 
 

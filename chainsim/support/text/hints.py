@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from scenarios.errors import by_group, nearest, typing_hint
+from scenarios.errors import by_group, typing_hint
 
 _C = TypeVar("_C", bound=Callable[..., Any])
 
@@ -74,7 +74,7 @@ def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: 
         for name in options:
             if (known := _keywords(function)) is not None and name not in known:
                 problem = (
-                    f'unknown argument "{name}" of {function.__name__}(){nearest(name, known)}'
+                    f'unknown argument "{name}" of {function.__name__}(){typing_hint(name, known)}'
                 )
                 takes = f"it takes: {', '.join(known) or 'no keywords'}"
                 raise error("\n  ".join(filter(None, (problem, takes, advice))))

@@ -18,6 +18,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.conventions.currencies import Units
+from scenarios.errors import typing_hint
 from scenarios.files import names, table
 from scenarios.files.absent_values import question_missing_balances
 from scenarios.files.copied_rows import copied_runs
@@ -243,8 +244,9 @@ class _Holders:
         )
         fields = {}
         if role == "investor" and custodian is None:
-            near = directory.misspelt(name)
-            text = f'unknown party "{name}"' + (f' (did you mean "{near}"?)' if near else "")
+            text = f'unknown party "{name}"'
+            if hint := typing_hint(name, directory.parties):
+                text += f" ({hint.removeprefix('; ')})"
             firms = directory.with_role("dealer") or directory.with_role("vasp")
             text += "; a new holder needs a custodian or a role"
             if not firms:

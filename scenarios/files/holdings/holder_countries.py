@@ -20,7 +20,7 @@ from collections.abc import Collection
 from typing import Final
 
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
-from scenarios.errors import nearest, quoted
+from scenarios.errors import quoted, typing_hint
 from scenarios.files import names
 from scenarios.files.locales.country_names import (
     country_code,
@@ -212,7 +212,7 @@ def _problem_of(name: str) -> str:
         return f"ambiguous country {quoted(name)}, which may be {meanings}"
     # A mark such as "S/D" is too short to resemble a name other than by chance.
     is_short = sum(map(str.isalpha, name)) <= _LONGEST_CODE
-    return f"unknown country {quoted(name)}{'' if is_short else nearest(name, known.values())}"
+    return f"unknown country {quoted(name)}{'' if is_short else typing_hint(name, known.values())}"
 
 
 def _note_countries(first_lines: dict[str, int], options: Reading) -> None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from scenarios.errors import nearest, quoted
+from scenarios.errors import quoted, typing_hint
 from scenarios.files import names
 from scenarios.files.directory import AmbiguousName
 from scenarios.files.logs.log_columns import DELIVERS, OWN, SIDES
@@ -50,7 +50,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
         elif not directory.is_complete:
             continue  # the refused file may declare this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
-            hint = nearest(name, directory.parties)
+            hint = typing_hint(name, directory.parties)
             text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
             text += "to add all such parties, without funds"
             raise OptionNeeded(text, defaults={"role": "dealer"})

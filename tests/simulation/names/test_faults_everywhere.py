@@ -118,7 +118,7 @@ def test_message_between_two_named_nodes_is_hit_once():
         ({"kind": "flapping", "node": "r1", "down": "1s", "up": "1s", "one_way": True}, "one_way"),
         ({"kind": "partition", "groups": [["r1"], ["v1"]]}, "names these nodes twice: r1"),
         ({"kind": "crash", "nodes": ["2"]}, '"random:2"'),
-        ({"kind": "loss"}, 'did you mean "link"'),
+        ({"kind": "loss"}, 'it is a field of "link"'),
     ],
 )
 def test_unclear_fault_is_refused(fields, message):
@@ -136,12 +136,12 @@ def test_unclear_fault_is_refused(fields, message):
     ],
 )
 def test_unknown_kind_that_is_a_field_or_a_synonym_names_the_real_one(override, kind):
-    with pytest.raises(Refused, match=f'did you mean "{kind}"'):
+    with pytest.raises(Refused, match=f'(it is a field of|the kind for that is) "{kind}"'):
         api.load("sandbox", [override])
 
 
 def test_prompt_names_the_fault_that_has_an_unknown_command_as_a_field():
-    with pytest.raises(Refused, match='did you mean "link"'):
+    with pytest.raises(Refused, match='it is a field of "link"'):
         execute(live(), "loss 10%", None)
 
 

@@ -182,5 +182,5 @@ def test_limits_as_text_equal_their_tables_and_survive_saving():
     ],
 )
 def test_common_name_of_a_figure_leads_to_its_label_in_the_summary(typed, meant):
-    with pytest.raises(ValueError, match=f'did you mean "{meant}"'):
+    with pytest.raises(ValueError, match=f'(its name here is|did you mean) "{meant}"'):
         figure_named(typed)

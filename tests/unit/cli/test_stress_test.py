@@ -280,7 +280,7 @@ def test_ctrl_c_in_python_carries_the_finished_rows():
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (("--vary", "faults[0].node=every:partie"), 'every:owner; did you mean "party"?'),
+        (("--vary", "faults[0].node=every:prty"), 'every:owner; did you mean "party"?'),
         (("--vary", "faults[0].for=every:2h"), "only a fault's node, nodes or at"),
         (("--vary", "faults[0].at=every:0s"), "expected a step above zero"),
         (("--vary", "faults[0].at=every:1us"), "over the limit of 100,000"),

@@ -93,8 +93,8 @@ def test_faults_accept_only_the_protocols_own_messages_and_milestones() -> None:
     assert "r2" not in c.heights
     with pytest.raises(WrongUse, match=r'no message has the type "pre-prepare"; one of .*, offer'):
         c.drop("pre-prepare")
-    with pytest.raises(WrongUse, match='got "assent"; did you mean "assented"'):
-        c.fault("crash", node="r2", when={"event": "assent"})
+    with pytest.raises(WrongUse, match='got "asented"; did you mean "assented"'):
+        c.fault("crash", node="r2", when={"event": "asented"})
 
 
 def test_byzantine_behaviours_use_declared_messages_or_are_refused() -> None:

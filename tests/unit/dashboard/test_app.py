@@ -173,7 +173,7 @@ def test_breakpoint_matches_only_the_specified_records(
     ("text", "message"),
     [
         ("prepaired", 'unknown event "prepaired"; did you mean "prepared"?'),
-        ("prepared at v", 'did you mean "v3"?'),
+        ("prepared at v", "one of v0, v1, v2, v3"),
         ("prepared at", "expected EVENT [at NODE] [view N] [sequence N]"),
         ("prepared view x", 'can\'t read "view x"'),
         ("", f"one of {', '.join(EVENTS)}"),

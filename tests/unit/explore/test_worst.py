@@ -191,7 +191,7 @@ def test_worst_means_lowest_for_throughput_figures_and_highest_for_waiting_times
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ("--worst finality_p5", 'did you mean "finality_p50"?'),
+        ("--worst finalty_p50", 'did you mean "finality_p50"?'),
         ("--no-evidence", "need --worst"),
         ("--worst time_down --attacker v1 --attacker v2", "1 attacker among v1, v2, not 2"),
         ("--worst time_down --attacker v11", '--attackers: there is no "v11"; did you mean'),

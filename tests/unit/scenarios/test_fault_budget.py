@@ -84,7 +84,7 @@ def test_only_validators_can_be_byzantine() -> None:
         (BYZANTINE + 'node = "v0"\ngroups = [["v1"]]', "two groups"),
         (BYZANTINE + 'node = "v0"\nreceivers = ["v9"]', 'unknown validator "v9"'),
         (BYZANTINE + 'node = "v0"\ntypes = ["vote"]', 'no message has the type "vote"'),
-        (CENSOR + 'clients = ["dealer-x"]', 'unknown party "dealer-x"; did you mean "dealer-'),
+        (CENSOR + 'clients = ["dealer-x"]', 'unknown party "dealer-x"; known: dealer-a, dealer-'),
         (CENSOR + 'transactions = ["BIDS"]', 'unknown transaction "BIDS"; did you mean "BID"?'),
         (CENSOR.replace("censor", "collude"), "collude needs at least two validators"),
         (

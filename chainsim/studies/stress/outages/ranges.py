@@ -22,7 +22,7 @@ from typing import Final
 from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
-from scenarios.errors import did_you_mean
+from scenarios.errors import typing_hint
 from scenarios.market.node_groups import OWNER
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
@@ -100,7 +100,7 @@ def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
         raise UnitError("only a fault's node, nodes or at can have such a range")
     if (kind := value.removeprefix(EVERY)) not in TARGETS:
         listed = ", ".join(EVERY + it for it in TARGETS)
-        raise UnitError(f"expected one of {listed}{did_you_mean(kind, TARGETS)}")
+        raise UnitError(f"expected one of {listed}{typing_hint(kind, TARGETS)}")
     selectors = TARGETS[kind](scenario)
     if path.endswith(".nodes"):
         return [inline([it]) for it in selectors]

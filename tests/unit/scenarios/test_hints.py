@@ -1,0 +1,41 @@
+"""The rule for "did you mean", and what an error says in its place."""
+
+from __future__ import annotations
+
+import pytest
+
+from scenarios.errors import did_you_mean, typing_hint
+
+
+@pytest.mark.parametrize(
+    ("wrong", "known", "meant"),
+    [
+        ("countires", ["countries", "country"], "countries"),
+        ("duraton", ["duration"], "duration"),
+        ("Max Holder", ["max_holders"], "max_holders"),
+        ("NODE", ["node", "nodes"], "node"),
+    ],
+)
+def test_one_typing_error_gets_a_hint(wrong, known, meant):
+    assert did_you_mean(wrong, known) == f'; did you mean "{meant}"?'
+
+
+@pytest.mark.parametrize(
+    ("wrong", "known"),
+    [
+        ("barred_countries", ["countries"]),
+        ("sender", ["from", "node"]),
+        ("min_holders", ["max_holders"]),
+        ("unfreeze", ["freeze"]),
+        ("bank-c", ["bank-a", "bank-b"]),
+        ("to", ["so"]),
+    ],
+)
+def test_another_word_gets_the_valid_names_instead(wrong, known):
+    assert not typing_hint(wrong, known)
+    assert did_you_mean(wrong, known) == f"; known: {', '.join(known)}"
+
+
+def test_a_list_of_many_names_keeps_those_that_contain_the_word():
+    names = [*(f"bank-{number}" for number in range(30)), "zeta-pension-fund"]
+    assert did_you_mean("pension", names).endswith("zeta-pension-fund and 21 more")
