@@ -103,7 +103,7 @@ def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
     if base is not loaded:
         observer.note(
             f"Liveness is not judged: depending on the seed, the faults of {base.name} may leave "
-            "no honest quorum. To judge it, give them an end, or fixed nodes and times."
+            "no honest quorum or leader. To judge it, give them an end, or fixed nodes and times."
         )
     return base
 

@@ -1,8 +1,9 @@
 """Generates random scenarios for which the correct verdict is known from their faults alone.
 
 Every scenario is safe, because at most f validators are Byzantine. Only crashes, high latency and
-Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum, and the
-run must be live, or the crashes alone leave none. Faults of clients and observers change neither.
+Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum with a
+leader, and the run must be live, or the crashes alone leave no quorum. Faults of clients and
+observers change neither.
 
 Quantities are chosen independently and log-uniformly. Each scenario also gets a random message
 budget, which caps the number of transfers and sets lower limits for the periodic timers.
@@ -15,6 +16,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.leaders import with_drawn_leaders
 from chainsim.simulation.network.congestion import HEADER_BYTES
 from chainsim.testing.generator_besu import with_besu
 from chainsim.testing.generator_faults import FaultDraws, end_us, spread
@@ -25,6 +27,7 @@ from consensus.protocol import declaration_of
 from consensus.types import quorum_size
 from scenarios import schema
 from scenarios.loader import load_text, resolved_toml
+from scenarios.market.committee import keyless_committee
 from scenarios.places.cities import city_matrix
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
@@ -53,8 +56,8 @@ _MATRIX: Final = "pakistan-gulf"
 
 def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenario:
     """Return the validated scenario for ``seed``; it is equal on every machine. Without
-    ``additions`` it has no observer, reconfiguration, market, attack, distant validator or steady
-    load. With ``besu`` it runs under that preset."""
+    ``additions`` it has no observer, reconfiguration, market, attack, distant validator, steady
+    load or list of leaders. With ``besu`` it runs under that preset."""
     stream = Stream(seed, "generator")
     scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
     scenario = with_machines(Stream(seed, "generator/machines"), scenario)
@@ -63,6 +66,9 @@ def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenar
         scenario = with_besu(Stream(seed, "generator/besu"), scenario)
     if additions:
         scenario = with_recovery(Stream(seed, "generator/recovery"), scenario)
+        listed = with_drawn_leaders(scenario)
+        if not besu and Usage(listed).keeps_leader:
+            scenario = listed
         scenario = with_participants(Stream(seed, "generator/participants"), scenario)
     return validated(scenario)
 
@@ -314,7 +320,8 @@ def _service_us(scenario: Scenario) -> int:
     """A lower bound on the time that one transfer occupies the leader's CPU or link."""
     payload_bytes = scenario.clients.payload_bytes if scenario.clients else 0
     bits = (MESSAGE_BITS + 8 * payload_bytes) * (len(scenario.validators) - 1)
-    cpu, leader = scenario.cpu, scenario.validators[0]
+    first = schema.declared(scenario).leader_of(keyless_committee(scenario), 0)
+    cpu, leader = scenario.cpu, next(node for node in scenario.validators if node.id == first)
     cores = (leader.cpu and leader.cpu.cores) or cpu.cores or 1
     bandwidth = leader.bandwidth or scenario.network.bandwidth
     return max(cpu.verify // cores + cpu.execute, bits * SECOND_US // bandwidth)

@@ -171,6 +171,6 @@ def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
             with_joiner(_with(_with_refusals(scenario), FAULTS[kind](**fields)))
         )
         usage = Usage(changed)
-        if min(usage.safety_margin, usage.quorum_margin) >= 0 and not problems(changed):
+        if usage.safety_margin >= 0 and usage.keeps_progress and not problems(changed):
             scenario = changed
     return scenario

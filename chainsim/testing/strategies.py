@@ -97,6 +97,7 @@ def schedules(
     declared = declaration_of(resolved_name(protocol_name(protocol)))
     cast = Cast(
         ids=ids,
+        leaders=ids,
         f=max_faulty(n, declared.fault_bound),
         hostile=(),
         busy_us=busy_us,

@@ -202,7 +202,12 @@ class HandChanges:
         return nodes
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
-        """Report the faults of removed validators, which would hit only a party's client."""
+        """Report the faults of removed validators, which would hit only a party's client, and
+        removed leaders, without which everybody might lead."""
+        for index, name in enumerate(scenario.consensus.leaders or ()):
+            if name in self._removed:
+                message = f'{VALIDATORS} removes "{name}"; keep more validators, or change the list'
+                yield ScenarioError(f"consensus.leaders[{index}]", message)
         for path, name in fault_selectors(scenario):
             if name in self._removed:
                 remedy = "keep more validators"

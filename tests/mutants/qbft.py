@@ -14,12 +14,14 @@ from consensus.certificates import Authentic
 from consensus.messages import Certificate, Message
 from consensus.qbft import agreement, justification, proposing, rounds
 from consensus.qbft.agreement import Agreement
+from consensus.qbft.core import Core
+from consensus.qbft.declaration import proposer_of
 from consensus.qbft.early import EarlyMessages
 from consensus.qbft.height import Ballot
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 from consensus.qbft.records import PreparedRecord
 from consensus.qbft.rounds import ROUND, Rounds
-from consensus.types import Committee, Digest, Sequence, View
+from consensus.types import Committee, Digest, NodeId, Sequence, View
 from tests.mutants.client_and_disk import fsync_skipped, written_late
 from tests.mutants.edits import table
 from tests.mutants.votes import counted_per_message, quorum_2f, quorum_of_3f_plus_1
@@ -144,6 +146,15 @@ def commit_before_durable() -> Patch:
     return written_late(PreparedRecord, Commit)
 
 
+def list_of_leaders_ignored() -> Patch:
+    """All validators take turns, and accept each other's proposals, whatever the chain lists."""
+
+    def proposer_in(self: Core, view: View) -> NodeId:
+        return proposer_of(Committee(self.committee.epoch, self.committee.members), view, self.last)
+
+    return swapped((Core, "proposer_in", proposer_in))
+
+
 FIRST = 401
 """The first mutant number of this table."""
 
@@ -162,5 +173,6 @@ MUTANTS = table(
         ("signers not checked distinct", "agreement", signers_not_distinct),
         ("COMMIT sent before the PREPAREs are durable", "agreement", commit_before_durable),
         ("fsync skipped", "agreement after power loss", fsync_skipped),
+        ("a validator that may not lead proposes", "validity", list_of_leaders_ignored),
     ),
 )

@@ -21,6 +21,8 @@ FIRST: Final = 201
 """The first mutant number of this table."""
 
 _BATCH = "self.time_us, tuple(r.digest for r in self.requests)"
+_OUT_OF_TURN = "message.sender != core.committee.primary(message.view)"
+_LISTED_OUT_OF_TURN = f"({_OUT_OF_TURN} and message.sender in core.committee.leaders)"
 
 _ROWS: Final[tuple[Row, ...]] = (
     (
@@ -102,6 +104,14 @@ _ROWS: Final[tuple[Row, ...]] = (
         "a certified batch isn't compared with its certificate",
         "agreement",
         ((CatchUp, "_accept", " or certificate.digest != message.batch.digest", ""),),
+    ),
+    (
+        "a validator that consensus.leaders leaves out may propose",
+        "agreement",
+        (
+            (NormalCase, "on_pre_prepare", _OUT_OF_TURN, _LISTED_OUT_OF_TURN),
+            (Entrance, "on_new_view", _OUT_OF_TURN, _LISTED_OUT_OF_TURN),
+        ),
     ),
 )
 

@@ -87,7 +87,19 @@ def site_market(
         _add_governance(Stream(seed, "sites/governance"), market)
     if has_addressed_steps:
         _address_steps(Stream(seed, "sites/addressed"), market)
+    if protocol != "raft":
+        _list_leaders(Stream(seed, "sites/leaders"), market)
     return market
+
+
+def _list_leaders(draw: Stream, market: Table) -> None:
+    """In one market of four, let only some validators lead. An outage may then hit all of them
+    and leave a quorum."""
+    if draw.below(4):
+        return
+    ids = [validator["id"] for validator in market["validators"]]
+    some = draw.sample(ids, draw.between(1, len(ids) - 1))
+    market["consensus"]["leaders"] = draw.pick((some, some, ["owner:group"]))
 
 
 def _address_steps(draw: Stream, market: Table) -> None:

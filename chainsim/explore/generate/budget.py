@@ -1,16 +1,17 @@
 """The fault budget that drawn faults share with a base scenario's own faults.
 
-Two invariants must hold in every validator set that a run can reach:
+Three invariants must hold in every validator set that a run can reach:
 
 - at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound)
   or forget their votes in a restart, or diverge;
-- the validators that are neither Byzantine nor permanently unavailable form a quorum.
+- the validators that are neither Byzantine nor permanently unavailable form a quorum;
+- one of those validators may lead, which is in doubt only under ``consensus.leaders``.
 
 Drawn faults change the timing of a run, so the count is for the worst case: ``primary`` and
 ``random:N`` select validators that no other fault hits, and any membership change may be delayed
 or refused. If the base alone fails this count, drawn faults must not add to it.
 
-If the scenario alone may lose its quorum, only safety is judged.
+If the scenario alone may lose its quorum or all its leaders, only safety is judged.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
+from scenarios.market.committee import listed_leaders
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
@@ -86,6 +88,22 @@ class Usage:
         """The number of additional faulty validators that leaves an honest quorum."""
         sets = self._worst_sets(self.faulty)
         return min(n - quorum_size(n, self._model) - count for n, count in sets)
+
+    @property
+    def keeps_leader(self) -> bool:
+        """Whether an honest, running validator may lead in every set that has a listed leader.
+        In the other sets all may lead, and so a quorum is enough."""
+        listed = self._voters.intersection(listed_leaders(self._scenario))
+        unnamed = len(self.faulty & self.unresolved)
+        if permanent := (listed & self._members) - self.leaving:
+            return len(permanent - self.faulty) > unnamed
+        # All listed validators join or leave, so any of them may be the only leader for a time.
+        return not listed or (not unnamed and listed.isdisjoint(self.faulty))
+
+    @property
+    def keeps_progress(self) -> bool:
+        """Whether the faults are certain to leave an honest quorum with a leader."""
+        return self.quorum_margin >= 0 and self.keeps_leader
 
     def revives(self, fault: Fault) -> bool:
         """Whether a fault may restart an honest validator of a protocol without a disk."""
@@ -184,11 +202,11 @@ def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
 
 
 def explorable(base: Scenario) -> Scenario:
-    """Return the scenario, dropping its liveness expectation if some seeds may leave no quorum."""
+    """Return the scenario, dropping its liveness expectation if some seeds may have to stall."""
     if not base.faults or base.expect.liveness != "recovers":
         return base
     own = Usage(base)
-    if own.quorum_margin < 0 and any(
+    if not own.keeps_progress and any(
         fault.when or any(name.startswith("random:") for name in fault.selectors())
         for fault in own.causes
     ):
@@ -202,14 +220,14 @@ class Budget:
     def __init__(self, base: Scenario) -> None:
         self._base = base
         self._own = own = Usage(base)
-        self._needs_quorum = own.quorum_margin >= 0 or base.expect.liveness == "recovers"
+        self._needs_progress = own.keeps_progress or base.expect.liveness == "recovers"
         self.spare = own.safety_margin
         """The number of validators that drawn faults may make Byzantine."""
         self.earliest_us = 0
         """Drawn faults must not start before this time."""
-        if self._needs_quorum:
+        if self._needs_progress:
             self.spare = min(self.spare, own.quorum_margin)
-            if own.quorum_margin < 0:
+            if not own.keeps_progress:
                 self.earliest_us = self._decided_us()
         clients = client_targets(base) if base.faults else {}
         operators = [client_id(node.id, [node.id]) for node in ledger_nodes(base)]
@@ -250,5 +268,5 @@ class Budget:
             return False
         same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
         safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)
-        live = total.quorum_margin >= 0 or (same_set and total.faulty <= own.faulty)
-        return safe and (live or not self._needs_quorum) and not problems(scenario)
+        live = total.keeps_progress or (same_set and total.faulty <= own.faulty)
+        return safe and (live or not self._needs_progress) and not problems(scenario)

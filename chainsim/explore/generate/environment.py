@@ -9,8 +9,16 @@ import msgspec
 
 from chainsim.explore.generate.budget import Budget, Usage
 from chainsim.explore.generate.delays import slowed, with_relative_fsync
+from chainsim.explore.generate.leaders import with_drawn_leaders
 from chainsim.explore.generate.limits import with_small_limits
-from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, last_beginning_us, resized
+from chainsim.explore.generate.model import (
+    FaultModel,
+    cast_of,
+    is_slow,
+    last_beginning_us,
+    resized,
+    table_of,
+)
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
@@ -48,7 +56,8 @@ LinkEnds = tuple[tuple[str, ...], tuple[str, ...]]
 
 
 def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
-    """Return the base scenario with ``seed`` and random size, disk, policies, limits and latency.
+    """Return the base scenario with ``seed`` and random size, disk, policies, leaders, limits and
+    latency.
 
     The base keeps its faults, and its size if the random one doesn't fit. Expectations of
     particular results, such as balances, don't apply under other faults and are dropped.
@@ -63,6 +72,10 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
     scenario = with_relative_fsync(msgspec.structs.replace(base, **changes), model)
     scenario = with_drawn_policies(scenario)
+    # The scenario's own faults and time limit were chosen for the leaders that it has, and its own
+    # rules of QBFT may be those of Besu, which has no such list.
+    if table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
+        scenario = with_drawn_leaders(scenario)
     return with_small_limits(slowed(scenario, model.slow_network), model)
 
 
@@ -101,6 +114,8 @@ def size_problem(base: Scenario, n: int) -> str:
         return f"{errors[0].path}: {errors[0].message}"
     if Usage(other).quorum_margin < min(0, Usage(base).quorum_margin):
         return "the scenario's own faults would leave no honest quorum"
+    if Usage(base).keeps_leader and not Usage(other).keeps_leader:
+        return "the scenario's own faults would leave no honest leader"
     return ""
 
 

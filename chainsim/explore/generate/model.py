@@ -1,6 +1,6 @@
 """The fault model: the faults that may be generated, and the scenario facts needed for that.
 
-Drawn faults end or leave an honest quorum, so every run must regain liveness.
+Drawn faults end or leave an honest quorum with a leader, so every run must regain liveness.
 """
 
 from __future__ import annotations
@@ -11,11 +11,13 @@ from typing import Final, TypeAlias
 
 import msgspec
 
+from chainsim.explore.generate.leaders import without_lost_leaders
 from consensus.declaration import Declaration
 from consensus.protocol import declaration_of
 from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.sampling import Drawn
+from scenarios.market.committee import keyless_committee, listed_leaders
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.places.sites import without_lost_entry_nodes
@@ -111,6 +113,8 @@ class Cast(msgspec.Struct, frozen=True):
     """The validators, protocol and time scales of a scenario, as input for drawing faults."""
 
     ids: tuple[str, ...]
+    leaders: tuple[str, ...]
+    """The leader of each of the first n views, before the first block. One may occur repeatedly."""
     f: int
     hostile: tuple[str, ...]
     """Validators that the scenario's own faults name as Byzantine."""
@@ -127,9 +131,10 @@ class Cast(msgspec.Struct, frozen=True):
 def cast_of(scenario: Scenario) -> Cast:
     """Extract the validators, protocol and time scales from a base scenario."""
     ids = tuple(validator.id for validator in scenario.validators)
-    consensus = scenario.consensus
+    consensus, committee = scenario.consensus, keyless_committee(scenario)
     return Cast(
         ids=ids,
+        leaders=tuple(declared(scenario).leader_of(committee, view) for view in range(len(ids))),
         f=max_faulty(len(ids), declared(scenario).fault_bound),
         hostile=hostile_in(scenario),
         busy_us=_busy_us(scenario),
@@ -162,7 +167,8 @@ def is_slow(scenario: Scenario) -> bool:
 
 
 def resized(scenario: Scenario, n: int) -> Scenario:
-    """Return the scenario with ``n`` validators: drop the last, or add some in the same cities."""
+    """Return the scenario with ``n`` validators: drop the last, or add some in the same cities.
+    Listed leaders are dropped only after all others."""
     own = scenario.validators
     if len(own) == n:
         return scenario
@@ -171,8 +177,15 @@ def resized(scenario: Scenario, n: int) -> Scenario:
     ids = (id_ for index in count(first + len(own)) if (id_ := f"{prefix}{index}") not in taken)
     cities = scenario.cities or [validator.city for validator in own]
     added = (Validator(id=next(ids), city=cities[k % len(cities)]) for k in range(len(own), n))
-    validators = (*own[:n], *added)
-    return without_lost_entry_nodes(msgspec.structs.replace(scenario, validators=validators))
+    listed = listed_leaders(scenario)
+    kept = sorted(own, key=lambda validator: validator.id not in listed)[:n]
+    validators = (*(validator for validator in own if validator in kept), *added)
+    return without_lost_nodes(msgspec.structs.replace(scenario, validators=validators))
+
+
+def without_lost_nodes(scenario: Scenario) -> Scenario:
+    """Remove the nodes that a sweep has dropped from the entry nodes and the list of leaders."""
+    return without_lost_leaders(without_lost_entry_nodes(scenario))
 
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:

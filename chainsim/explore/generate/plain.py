@@ -19,12 +19,12 @@ from chainsim.explore.generate.model import (
     cast_of,
     possible,
     resized,
+    without_lost_nodes,
 )
 from consensus.types import max_byzantine
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.disk import TornWrite
-from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.schema import Cpu, Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.expect_spec import Expect
@@ -70,7 +70,7 @@ def plain_cluster(
             safety=base.expect.safety, liveness=base.expect.liveness, checks=base.expect.checks
         ),
     )
-    scenario = without_lost_entry_nodes(scenario)
+    scenario = without_lost_nodes(scenario)
     if errors := problems(replace(scenario, duration=HOUR_US)):
         raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
     return scenario

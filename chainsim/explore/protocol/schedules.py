@@ -20,6 +20,7 @@ from chainsim.protocols.protocol_run.replay import Recovery
 from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
+from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario, declared
 from scenarios.support.rng import Stream, derive
 
@@ -108,7 +109,7 @@ class Runs:
         choices = Choices(stream)
         byzantine: tuple[str, ...] = ()
         if allowed & {TWINS, ALTER} and choices.chance(ATTACKER_PERCENT):
-            ids = [validator.id for validator in scenario.validators]
+            ids = keyless_committee(scenario).leaders
             turn = choices.pick(ATTACKER_TURNS)
             first = ""
             if turn is not None and self._profile.first_proposer in ids:

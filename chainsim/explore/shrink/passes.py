@@ -15,12 +15,13 @@ from msgspec.structs import replace
 from chainsim.explore.generate.faults.fault_changes import changed_fault, with_changed_fault
 from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
 from chainsim.explore.generate.faults.reconfiguration import without_idle_observers
+from chainsim.explore.generate.leaders import with_leaders
+from chainsim.explore.generate.model import without_lost_nodes
 from consensus.types import max_faulty
 from nodes.byzantine import traits_of
 from scenarios.checking.implied import with_workloads
 from scenarios.faults import Fault
 from scenarios.market.genesis import has_assets, make_genesis
-from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.submissions import of_workload, plan_of
 from scenarios.schema import (
     ClientSettings,
@@ -116,7 +117,7 @@ def _shorter_periods(requests: Requests) -> Iterator[Requests]:
 def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario without unused nodes, then with fewer validators, down to the
     smallest set that tolerates one fault."""
-    yield without_idle_intruder(without_idle_observers(scenario))
+    yield without_lost_nodes(without_idle_intruder(without_idle_observers(scenario)))
     if max_faulty(len(scenario.validators) - 1, declared(scenario).fault_bound) < 1:
         return
     for gone in reversed(scenario.validators):
@@ -124,7 +125,7 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
         faults = tuple(
             kept for fault in scenario.faults if (kept := _without_node(fault, gone.id)) is not None
         )
-        yield without_lost_entry_nodes(replace(scenario, validators=validators, faults=faults))
+        yield without_lost_nodes(replace(scenario, validators=validators, faults=faults))
 
 
 def shorten(scenario: Scenario) -> Iterator[Scenario]:
@@ -212,8 +213,10 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def default_rules(scenario: Scenario) -> Iterator[Scenario]:
-    """Yield copies of the scenario that set fewer of ``[consensus.qbft]``."""
+    """Yield copies of the scenario without a list of leaders, or with fewer of QBFT's options."""
     consensus = scenario.consensus
+    if consensus.leaders:
+        yield with_leaders(scenario, ())
     if consensus.qbft is None:
         return
     options = msgspec.structs.asdict(consensus.qbft).items()

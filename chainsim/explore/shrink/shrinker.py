@@ -13,6 +13,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.budget import MAX_EVENTS, Budget
 from chainsim.explore.shrink.cuts import Cuts
@@ -209,6 +210,7 @@ class Shrinker:
         self._budget = budget
         self._on_progress = tell
         self._within_budget = _is_within_budget(scenario)
+        self._keeps_leader = Usage(scenario).keeps_leader
         self._refused: set[bytes] = set()
         """Candidates that didn't fail. Passes are repeated, and may propose them again."""
 
@@ -289,7 +291,10 @@ class Shrinker:
         """Whether a candidate is valid, and stays within the fault budget if the original did."""
         if self._within_budget and not _is_within_budget(candidate):
             return False
-        return not problems(candidate)
+        if problems(candidate):
+            return False
+        # Without an honest leader, a correct protocol would stall too.
+        return not self._keeps_leader or Usage(candidate).keeps_leader
 
 
 def _is_within_budget(scenario: Scenario) -> bool:

@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.leaders import without_lost_leaders
 from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as spec
 from scenarios.tables.schedule_spec import TWIN, MessageName, Step
@@ -69,7 +70,8 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
         return
     last = scenario.validators[-1].id
     steps = (it for it in steps_of(scenario) if not {last, last + TWIN} & {*nodes_in(it)})
-    yield replace(with_steps(scenario, steps), validators=scenario.validators[:-1])
+    smaller = replace(with_steps(scenario, steps), validators=scenario.validators[:-1])
+    yield without_lost_leaders(smaller)
 
 
 def groups(scenario: Scenario) -> Iterator[list[int]]:

@@ -25,6 +25,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.model import cast_of
 from chainsim.explore.generate.strategies.attacks import Attack, Attacks
 from chainsim.explore.generate.strategies.censorship import CENSOR, Censorship
 from chainsim.explore.sweep.attack_run import MeteredRun, run_attack
@@ -98,9 +99,9 @@ class Search:
         """The methods of all finished runs."""
         self.unknown = 0
         """The number of runs in which the figure is unknown."""
-        ids = tuple(validator.id for validator in job.base.validators)
-        place = ids.index(self.baseline.leader) if self.baseline.leader in ids else 0
-        self._leaders: Final = self.attacks.team(ids[place:])
+        turns = cast_of(job.base).leaders
+        place = turns.index(self.baseline.leader) if self.baseline.leader in turns else 0
+        self._leaders: Final = self.attacks.team(turns[place:])
         """The leader and its successors, unless the attackers are named."""
         self._untried: Final = list(self.attacks.methods)
         Stream(job.origin, "explore/worst/order").shuffle(self._untried)

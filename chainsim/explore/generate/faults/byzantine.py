@@ -28,6 +28,7 @@ from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
+from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
@@ -160,7 +161,7 @@ def _leading(draw: Draw, behaviour: str) -> tuple[str, ...]:
     attacks need that role."""
     if not draw.stream.chance(500_000):
         return draw.cast.ids
-    return draw.cast.ids[traits_of(behaviour).SAMPLING.first_view : draw.cast.f + 2]
+    return draw.cast.leaders[traits_of(behaviour).SAMPLING.first_view : draw.cast.f + 2]
 
 
 def _groups(
@@ -190,7 +191,8 @@ def with_minimal_deviations(
     byzantine = dict.fromkeys(f.node for f in faults if isinstance(f, ByzantineFault) and f.node)
     protocol = declaration_of(scenario.consensus.protocol)
     known = possible(behaviours_of(model), protocol)
-    ids = [validator.id for validator in scenario.validators]
+    committee = keyless_committee(scenario)
+    ids, leaders = committee.ids, committee.leaders
     for node in byzantine:
         if "wrong-field" in known and stream.chance(SINGLE):
             options: dict[str, Any] = {
@@ -201,7 +203,8 @@ def with_minimal_deviations(
                 some = stream.sample(others, 1 + stream.below(len(others)))
                 options["receivers"] = tuple(id_ for id_ in others if id_ in some)
             result.append(ByzantineFault(node=node, behaviour="wrong-field", **options))
-        if "usurp-view" in known and stream.chance(USURPS):
+        # A validator that may not lead has no other way to test that the others follow the list.
+        if "usurp-view" in known and (stream.chance(USURPS) or node not in leaders):
             result.append(ByzantineFault(node=node, behaviour="usurp-view"))
         if protocol.justification and "wrong-field" in known and stream.chance(FORGES):
             field, step = stream.pick(FORGERIES)

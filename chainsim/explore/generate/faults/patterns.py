@@ -128,8 +128,8 @@ def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fau
 
     if not votes:
         return []
-    few = draw.ordered(stream.sample(without(ids[1]), stream.between(1, draw.cast.f)))
-    unheard = draw.ordered(stream.sample(without(ids[2], *few), draw.cast.f))
+    few = draw.ordered(stream.sample(without(draw.cast.leaders[1]), stream.between(1, draw.cast.f)))
+    unheard = draw.ordered(stream.sample(without(draw.cast.leaders[2], *few), draw.cast.f))
     deciding = unheard[: 1 if gap else stream.below(2)]
     return [
         lose(0, type=votes[0], sequence=gap, to=without(*few)),
@@ -159,6 +159,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
         draw.changes.append((JOINS, JOINER))
         faults.append(AddValidator(node=JOINER, at=at_us))
     honest = [id_ for id_ in removable(draw) if id_ not in draw.hostile]
+    honest.sort(key=lambda id_: id_ != draw.cast.leaders[0])
     leader, rest = honest[:1], honest[1:]
     stream.shuffle(rest)
     for victim in (*leader, *rest) if stream.chance(PPM // 2) else (*rest, *leader):

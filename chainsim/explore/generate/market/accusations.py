@@ -71,7 +71,10 @@ def _verdict_on(accusation: Misbehaviour, rules: Rules) -> str:
 
 def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[Misbehaviour]:
     """Offer each pair of a validator's messages as each kind of misbehaviour."""
-    honest, history = plan.genesis.committee.ids[0], partial(_history, protocol, plan)
+    committee, history = plan.genesis.committee, partial(_history, protocol, plan)
+    # Only a leader can be framed with its proposals.
+    first_leader = protocol.leader_of(committee, 0)
+    honest = committee.ids[0] if first_leader == culprit else first_leader
     lies = history(culprit, signer=culprit, lies=True)
     for accused in (honest, culprit):
         true = history(accused, signer=accused, lies=False)
@@ -115,9 +118,9 @@ def _new_views(
     opens: Opens, plan: Plan, accused: NodeId, culprit: NodeId
 ) -> Iterator[Misbehaviour]:
     """Call a correct NEW-VIEW of PBFT bogus, with its own, too few, foreign or forged proofs. Only
-    the first validator leads its view."""
+    the first leader leads its view."""
     chain, committee = plan.genesis.hash, plan.genesis.committee
-    view = 3 * committee.n  # later than all of ``_history``
+    view = 3 * len(committee.leaders)  # later than all of ``_history``
     unsigned = [ViewChange(chain, 0, id_, view, 0, (), ()) for id_ in committee.ids[1:]]
     changes = [_signing(plan, it.sender)(it) for it in unsigned[: committee.quorum]]
     if len(changes) < committee.quorum:

@@ -90,7 +90,7 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     for view in _views(stream, network):
         faults += _network(draw, view, length_us)
     if process:
-        who = draw.make_byzantine(draw.cast.ids[: draw.cast.f + 2])
+        who = draw.make_byzantine(draw.cast.leaders[: draw.cast.f + 2])
         faults += [_process(draw, who, view) for view in _views(stream, process)]
     return with_faults(scenario, with_minimal_deviations(faults, scenario, model, losses=False))
 

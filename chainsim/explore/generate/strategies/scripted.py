@@ -104,8 +104,9 @@ def _competing_null_batch(draw: Draw, cluster: Scenario) -> Scenario:
 def _overtaken_request(draw: Draw, cluster: Scenario) -> Scenario:
     """Keep one request from the first leader. Its peers can't tell that from censorship."""
     number, length_us = draw.stream.between(1, 2), LOSSES * draw.cast.timeout_us
+    leader = draw.cast.leaders[:1]
     withheld = Mangle(
-        type=Request.TYPE, sequence=number, to=draw.cast.ids[:1], drop=True, at=1, for_=length_us
+        type=Request.TYPE, sequence=number, to=leader, drop=True, at=1, for_=length_us
     )
     interval_us = max(1, cluster.consensus.request_timeout // 2)
     busy = _with_requests(draw, cluster, number + LATER_REQUESTS, interval_us)
@@ -117,7 +118,7 @@ def _attack_by_leader(behaviour: str, draw: Draw, cluster: Scenario) -> Scenario
     blocks, but decide none."""
     first_view = traits_of(behaviour).SAMPLING.first_view
     length_us = LOSSES * draw.cast.timeout_us
-    faults: list[Fault] = [ByzantineFault(node=draw.cast.ids[first_view], behaviour=behaviour)]
+    faults: list[Fault] = [ByzantineFault(node=draw.cast.leaders[first_view], behaviour=behaviour)]
     if "mangle" in drawn_kinds(draw.model):
         for view in range(first_view):
             faults.append(Mangle(type=Commit.TYPE, view=view, drop=True, at=1, for_=length_us))

@@ -50,7 +50,7 @@ def run_to_hold(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     if BYZANTINE not in kinds or ("mangle" in kinds and not stream.chance(STALLED)):
         return scenario
     # A later validator may never lead. The fault has no end, because the others must end the stall.
-    node, chance = stream.pick(cast_of(scenario).ids[:2]), stream.pick((PPM // 2, PPM))
+    node, chance = stream.pick(cast_of(scenario).leaders[:2]), stream.pick((PPM // 2, PPM))
     return with_faults(scenario, [ByzantineFault(node=node, behaviour=STALL, chance=chance)])
 
 
