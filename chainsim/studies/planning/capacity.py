@@ -12,8 +12,8 @@ A predicted rate is 97 % of the rate served, and is confirmed for at least 2,000
 latencies. If that fails, the search bisects below it. The lowest rate that failed may be 35 % above
 the result. A bisected result is confirmed in a load ten times as long as the scenario's.
 
-A predicted rate begins with a probe of the range's high end, which has no checks and only chooses
-the first ordinary run.
+A predicted rate begins with the scenario's own load at the range's low end, which ends a hopeless
+search early. A probe of the high end follows, which has no checks and only chooses the next run.
 
 ``chainsim/runs/bottleneck.py`` examines the second half of the load, at the lowest value that
 fails.
@@ -51,8 +51,12 @@ PREDICTED_MARGIN: Final = Decimal("0.03")
 """The usual error of a rate served under mild overload, which a candidate stays below it."""
 PREDICTED_TOLERANCE: Final = Decimal("0.05")
 """The precision below a prediction that fails. Short runs can't tell closer rates apart."""
-PERCENTILES: Final = (*LOAD_PERCENTILES.values(), "finality_p50", "finality_p99")
-"""The figures under whose limits a capacity is predicted. They don't grow with a run's length."""
+MEDIANS: Final = {
+    **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
+    **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
+}
+"""The percentiles under whose limits a capacity is predicted, each with the median of the same
+requests. They don't grow with a run's length."""
 
 T = TypeVar("T")
 Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
@@ -142,9 +146,10 @@ class CapacitySearch:
         self._is_predicted = self._can_predict(high)
         predicted = None
         if self._is_predicted:
-            search.tolerance = PREDICTED_TOLERANCE
-            predicted = yield from self._narrow_by_overload(search)
-            best, edge, result = yield from self._confirmed(search, low)
+            if not (yield from self._is_hopeless(low)):
+                search.tolerance = PREDICTED_TOLERANCE
+                predicted = yield from self._narrow_by_overload(search)
+                best, edge, result = yield from self._confirmed(search, low)
         elif (yield from self._passes(low)):
             if (yield from self._passes(high)):
                 search.record(high, True)
@@ -170,7 +175,21 @@ class CapacitySearch:
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
         is_calm = not (scenario.faults or self._burst)
-        return is_rate and is_calm and self._limit.metric in PERCENTILES and "<" in self._limit.sign
+        return is_rate and is_calm and self._limit.metric in MEDIANS and "<" in self._limit.sign
+
+    def _is_hopeless(self, low: str) -> Steps[bool]:
+        """Whether the limit fails even at the lowest rate. If so, that rate has a trial."""
+        point = (f"{self._path}={low}",)
+        load = self._steady(low)
+        row = yield partial(measure, load.scenario, point, load)
+        if self._limit.holds(row):
+            return False
+        median_us = row.value(MEDIANS[self._limit.metric])
+        if median_us is None or median_us <= self._limit.bound:
+            # In a short load, one slow request is the 99th percentile. So a longer load decides.
+            return not (yield from self._passes(low))
+        self._trials[low] = Trial(value=low, failure="limit", row=row, written_us=load.length_us)
+        return True
 
     def _narrow_by_overload(self, search: Search) -> Steps[str | None]:
         """Narrows ``search`` to just below the rate served under a mild overload, and returns that

@@ -337,6 +337,35 @@ def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, lea
     assert least <= float(found.passed.value.removesuffix("/s")) <= 100
 
 
+@pytest.mark.parametrize("limit", ["p99 < 1ms", "p50 < 1ms", "finality_p99 <= 1ms"])
+def test_search_ends_after_one_short_load_if_the_median_misses_the_limit(limit: str) -> None:
+    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit))
+    found = finished(search, "2/s", "400/s")
+    (trial,) = found.trials
+    assert (found.passed, found.failed, trial.value) == (None, trial, "2/s")
+    assert trial.row.load_us == trial.written_us
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize(("slow_until_s", "passed"), [(10, "97/s"), (10_000, None)])
+def test_longer_load_decides_if_only_the_tail_misses_the_limit_at_the_lowest_rate(
+    monkeypatch: pytest.MonkeyPatch, slow_until_s: int, passed: str | None
+) -> None:
+    modelled = searching.measure
+
+    def with_slow_tail(scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
+        row = modelled(scenario, point, load)
+        if load.length_us < slow_until_s * SECOND_US:
+            return replace(row, metrics={"finality_p50": 1, "finality_p99": 2 * SECOND_US})
+        return row
+
+    monkeypatch.setattr(searching, "measure", with_slow_tail)
+    found = predicted_search("10/s", "400/s")
+    assert (found.passed and found.passed.value) == passed
+    assert found.trials[0].row.load_us > found.trials[0].written_us
+    assert passed or len(found.trials) == 1
+
+
 def test_prediction_that_fails_its_confirmation_is_lowered(model) -> None:
     """Under overload the network serves 100/s, but it loses a little from 90/s on."""
     model(lambda rate, seconds: max(rate - 100, 3 if rate > 90 else 0))
