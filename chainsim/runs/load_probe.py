@@ -66,6 +66,8 @@ def with_probe(
     served_per_hour = probed.served_per_hour
     if probed.keeps_up:  # A beginning of random arrivals has more or fewer than its share.
         served_per_hour = tested.counted_per_hour
+    elif probed.needs_us and tested.needs_us:  # One estimate doesn't overrule another.
+        served_per_hour = tested.served_per_hour or served_per_hour
     tested = replace(
         tested,
         probed_us=probed.length_us,

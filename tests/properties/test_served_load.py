@@ -47,8 +47,34 @@ def generated_test(seed: int) -> tuple[str, list[str], int, int]:
     return market, settings, rate // 2 if market == "programme" else rate, draw.between(3, 6)
 
 
-def recomputed(rows: list[dict], rate: int, period: tuple[int, int], changes_us: list[int]) -> dict:
-    """The row's figures; the verdict and the rate only if the thirds of the load decide them."""
+def lowest_backlog(rows: list[dict], since_us: int, until_us: int) -> int:
+    def backlog(at_us: int) -> int:
+        due = sum(row["due_us"] + row["client_down_us"] <= at_us for row in rows)
+        return due - sum(row["final_us"] <= at_us for row in rows)
+
+    falls_us = [row["final_us"] for row in rows if since_us < row["final_us"] < until_us]
+    return min(map(backlog, (since_us, *falls_us)))
+
+
+def served_without_verdict(rows: list[dict], rate: int, period: tuple[int, int], is_random: bool):
+    """The pace of the results if a backlog built up, and otherwise their count."""
+    start_us, stop_us = period
+    quarter_us = (stop_us - start_us) // 4
+    early = lowest_backlog(rows, start_us + quarter_us, start_us + 2 * quarter_us)
+    late = lowest_backlog(rows, stop_us - quarter_us, stop_us)
+    grows = late - early > 2 + early // 10 + (3 * math.isqrt(late) if is_random else 0)
+    first, last = (pick(rows, key=lambda row: row["final_us"]) for pick in (min, max))
+    span_us = last["final_us"] - first["final_us"] + first["outage_us"]
+    pace = Fraction((len(rows) - 1) * HOUR, span_us)
+    if grows and pace < Fraction(98, 100) * rate * 3600:
+        return pytest.approx(pace, rel=0.01)
+    return round(len(rows) * HOUR / (stop_us - start_us))
+
+
+def recomputed(
+    rows: list[dict], rate: int, period: tuple[int, int], changes_us: list[int], is_random: bool
+) -> dict:
+    """The row's figures; the verdict and the rate only if every request has a result."""
     waits_us = sorted(row["finality_us"] for row in rows if row["finality_us"] is not None)
     row = {f"p{n}": waits_us[math.ceil(Fraction(n * len(waits_us), 100)) - 1] for n in (50, 95, 99)}
     row["refused"] = sum(it["outcome"] == "final" and it["code"] != "OK" for it in rows)
@@ -63,19 +89,20 @@ def recomputed(rows: list[dict], rate: int, period: tuple[int, int], changes_us:
         if it["due_us"] >= since_us:
             latency_us = it["final_us"] - it["due_us"] - it["client_down_us"]
             thirds[3 * (it["due_us"] - since_us) // span_us].append(latency_us)
+    undecided = {"keeps_up": None, "served": served_without_verdict(rows, rate, period, is_random)}
     if span_us < 2 * SECOND or not all(thirds):
-        return row | {"keeps_up": None}
+        return row | undecided
     first, second, last = map(statistics.median_low, thirds)
     lower = min(first, second)
     if last > 1.5 * lower and last > lower + span_us / 100:
-        is_steep = min(second - first, last - second) >= span_us / 6
+        if min(second - first, last - second) < span_us / 6:
+            return row | undecided
         served = rate * 3600 / (1 + max(0, last - first) / (2 * span_us / 3))
-        return row | {
-            "keeps_up": False if is_steep else None,
-            "served": pytest.approx(served, abs=1),
-        }
+        return row | {"keeps_up": False, "served": pytest.approx(served, abs=1)}
+    if 8 * last > span_us:
+        return row | undecided
     served = round(len(rows) * HOUR / (stop_us - start_us))
-    return row | {"keeps_up": True if 8 * last <= span_us else None, "served": served}
+    return row | {"keeps_up": True, "served": served}
 
 
 @pytest.mark.parametrize("seed", sized(range(6), range(36)))
@@ -99,5 +126,6 @@ def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     assert (load.offered_per_hour, load.length_us) == (rate * 3600, seconds * SECOND)
     faults = [fault for fault in run.summary.faults if fault.began]
     changes_us = [at_us for it in faults for at_us in (it.from_us, it.until_us) if at_us]
-    expected = recomputed(rows, rate, period, changes_us)
+    is_random = "workload[0].arrivals=random" in settings
+    expected = recomputed(rows, rate, period, changes_us, is_random)
     assert {name: reported[name] for name in expected} == expected

@@ -110,7 +110,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     cleared_us: int | None = None
     """If the network keeps up after a fault: the time by which that fault's backlog had cleared."""
     probed_us: int | None = None
-    """The length of the longer load from which verdict, rate and bottleneck come, if any."""
+    """The length of the longer load that was tried, if any. Verdict, rate and bottleneck come from
+    it, unless it was too short to tell as well."""
     is_tested: bool = False
     """Whether the run is a load test."""
 

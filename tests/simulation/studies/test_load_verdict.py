@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 import chainsim
 from chainsim.runs.replay import replay
@@ -47,6 +48,22 @@ def test_run_that_is_no_load_test_leaves_a_short_load_undecided():
     assert (load.keeps_up, plain.keeps_up, plain.probed_us) == (False, None, None)
     assert plain.needs_us > plain.length_us
     assert plain.served_per_hour is not None
+
+
+def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
+    load = {"kind": "transfers", "rate": "10/s", "start": "1s", "stop": "4s"}
+    scenario = {"schema": 6, "name": "g", "duration": "18s", "validators": 4, "workload": [load]}
+    served = chainsim.run(scenario, [FAST, "network.loss=0.05"], seed=1).summary.load.steady[0]
+    assert (served.keeps_up, served.results, served.served_per_hour) == (None, 30, 10 * 3600)
+
+
+def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
+    test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
+    plain = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
+    undecided = replace(plain, length_us=60 * SECOND, served_per_hour=1)
+    monkeypatch.setattr("chainsim.runs.load_probe._probe", lambda *_: undecided)
+    load = chainsim.run(test).summary.load.steady[0]
+    assert (load.probed_us, load.served_per_hour) == (60 * SECOND, plain.served_per_hour)
 
 
 def test_limit_judges_the_rate_of_the_longer_load_and_a_replay_agrees(tmp_path):

@@ -91,7 +91,10 @@ def load_text(
     lines += [GAP.join(times), GAP.join(_shortfalls(load)), _verdict(load, moment)]
     if load.probed_us:
         length = long_duration(load.probed_us)
-        lines.append(f"rate served and verdict come from a longer load of {length}")
+        if load.needs_us:
+            lines.append(f"a longer load of {length} gave no verdict")
+        else:
+            lines.append(f"rate served and verdict come from a longer load of {length}")
     return "\n".join(filter(None, lines))
 
 

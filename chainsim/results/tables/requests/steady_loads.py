@@ -3,8 +3,10 @@
 ``latency_trend`` gives the verdict, and the rate follows from it:
 
 - If the network kept up, the rate is the number of results divided by the load's duration.
-- Otherwise it is the offer, less the part that the growth of latency shows to be queueing.
-- If even that growth is unknown, the times of the results give a rough estimate.
+- If it fell behind, it is the offer, less the part that the growth of latency shows to be queueing.
+- Without a verdict, that growth may be chance, such as one retransmission. The rate then comes from
+  the results alone: their count, or their pace if a backlog built up. The same holds if the growth
+  is unknown.
 """
 
 from __future__ import annotations
@@ -155,11 +157,11 @@ def _served(
     worst = min(periods, key=lambda period: _WORST_FIRST.index(period.trend.keeps_up))
     trend = worst.trend
     since_us, until_us = trend.judged_us
-    if trend.growth:
+    if trend.keeps_up is False and trend.growth:
         load = replace(load, served_per_hour=round(workload.rate / (1 + trend.growth)))
     elif not still_open:
-        unmeasured = (period for period in periods if period.trend.growth is None)
-        slow = [period for period in unmeasured if _is_slow(requests, workload, period)]
+        in_doubt = (period for period in periods if not period.trend.keeps_up)
+        slow = [period for period in in_doubt if _is_slow(requests, workload, period)]
         served = _pace(requests, workload, slow) if slow else load.counted_per_hour
         load = replace(load, served_per_hour=served)
     if trend.keeps_up is None:
