@@ -617,6 +617,7 @@ def surveyed_market(seed: int) -> Table:
         has_outsider=seed % 10 in (3, 4),
         has_view_change=seed % 5 in (1, 4),
         has_addressed_steps=seed % 7 in (2, 3),
+        has_leaders=seed % 11 in (0, 5, 7),
     )
 
 

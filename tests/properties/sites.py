@@ -28,6 +28,7 @@ def site_market(
     has_outsider: bool = False,
     has_view_change: bool = False,
     has_addressed_steps: bool = False,
+    has_leaders: bool = False,
 ) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
@@ -87,16 +88,13 @@ def site_market(
         _add_governance(Stream(seed, "sites/governance"), market)
     if has_addressed_steps:
         _address_steps(Stream(seed, "sites/addressed"), market)
-    if protocol != "raft":
+    if has_leaders and protocol != "raft":
         _list_leaders(Stream(seed, "sites/leaders"), market)
     return market
 
 
 def _list_leaders(draw: Stream, market: Table) -> None:
-    """In one market of four, let only some validators lead. An outage may then hit all of them
-    and leave a quorum."""
-    if draw.below(4):
-        return
+    """Let only some validators lead. An outage may then hit all of them and leave a quorum."""
     ids = [validator["id"] for validator in market["validators"]]
     some = draw.sample(ids, draw.between(1, len(ids) - 1))
     market["consensus"]["leaders"] = draw.pick((some, some, ["owner:group"]))
