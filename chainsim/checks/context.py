@@ -123,6 +123,9 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     """The batches given to an external protocol so far, each with its local time and node."""
     entry_nodes: dict[NodeId, tuple[NodeId, ...]] = {}
     """The entry nodes of each honest client that sends through any."""
+    fails_harmless_omissions: bool = False
+    """Whether a variant fails for omitting a message even if no harm shows. The finds of release
+    0.17.0 need this, because shrinking has removed any harm from them."""
 
     @lazy
     def roster(self) -> Roster:

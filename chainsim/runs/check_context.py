@@ -122,6 +122,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         faults=scenario.faults,
         submissions=() if setup.session is None else setup.session.submissions,
         entry_nodes={client: nodes for client, nodes in entry_nodes.items() if nodes},
+        fails_harmless_omissions=scenario.as_release == "0.17.0",
     )
     update_delays(context, setup)
     return context

@@ -15,6 +15,7 @@ _KEPT_RELEASES: Final = {
     **dict.fromkeys(("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"), "0.13.0"),
     "0.14.0": "0.14.0",
     "0.15.0": "0.15.0",
+    "0.17.0": "0.17.0",
 }
 """By the release that saved a file: its ``as_release``."""
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")

@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, get_args
 
 from nodes.ledger.rules import Rule
 
-KeptRelease = Literal["0.13.0", "0.14.0", "0.15.0"]
+KeptRelease = Literal["0.13.0", "0.14.0", "0.15.0", "0.17.0"]
 """The releases whose saved files need behaviour that has changed since, within the same schema."""
 
 Schema = Literal[1, 2, 3, 4, 5, 6]

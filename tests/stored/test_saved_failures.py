@@ -100,7 +100,7 @@ def test_a_regression_that_an_older_release_saved_still_finds_its_bug():
         ("0.14.0", "0.14.0"),
         ("0.15.0", "0.15.0"),
         ("0.16.0", None),
-        ("0.17.0", None),
+        ("0.17.0", "0.17.0"),
     ],
 )
 def test_a_find_keeps_the_behaviour_of_its_release_when_it_is_saved_again(version, kept):

@@ -7,8 +7,8 @@
   Opaque protocols have a model of their own (``stability``) and bound (``opaque_progress``).
 - Conformance: timers follow the rules (``timer_rules``, ``round_rules``), and every view change has
   a valid cause (``view_changes``, ``view_causes``, ``round_changes``). A variant's own
-  ``handle`` passes on the messages that the protocol needs (``overrides``). A primary that leaves
-  out a client's oldest request is replaced in time (``overtaken``).
+  ``handle`` passes on the messages that the protocol needs (``overrides``, ``omissions``). A
+  primary that leaves out a client's oldest request is replaced in time (``overtaken``).
 - Diagnosis (``diagnosis``, ``causes``) explains a stall or an outage, and never decides a verdict.
   For an opaque protocol it gives ``facts`` in place of a cause.
 

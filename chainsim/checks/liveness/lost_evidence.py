@@ -17,7 +17,7 @@ from chainsim.checks.base import Finding
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.checks.liveness.overrides import GRACE_INTERVALS
+from chainsim.checks.liveness.omissions import GRACE_INTERVALS
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import Rules
 from chainsim.trace.recorder import Recorder

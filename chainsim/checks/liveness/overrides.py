@@ -9,7 +9,7 @@ rules do so for an override. A validator has an *omission* in a type of message 
 
 Duplicates and stale, early or forged messages are no omissions. The protocols tolerate loss and
 delay, so any later message of that type that gets through clears one. An old omission at the end of
-the run is a violation, even if resends, view changes or other validators have made up for it.
+the run is a violation if the run shows harm from it (``omissions``). Otherwise it is only advice.
 
 Clients' requests are left out, because a variant may have its own rules for admitting them.
 """
@@ -17,16 +17,20 @@ Clients' requests are left out, because a variant may have its own rules for adm
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator
 from typing import Final
+
+from msgspec.structs import replace
 
 from chainsim.checks.base import Finding, one
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.omissions import Harm, Omission
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import Rules
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import VariantHandled
+from chainsim.trace.records import Executed, VariantHandled
 from consensus.certificates import signed_by_member
 from consensus.common.core import Core
 from consensus.common.invariants import signs
@@ -34,10 +38,7 @@ from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Boot, Event, Receive
 from consensus.messages import Checkpoint, Message, Proposal, Status, Vote
 
-GRACE_INTERVALS: Final = 4
-"""The status intervals for which a variant may put messages aside, as for batching."""
-
-TAKE: Final = "discarded {} that it needed, and accepted no later one"
+TAKE: Final = "held back or discarded {}, and accepted no later one"
 SEND: Final = "signed {}, but sent neither that nor a later one"
 """The duties of a validator towards a type of message, each as the text of its violation."""
 
@@ -47,7 +48,7 @@ class Overrides(Rules):
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
-        self._omissions: dict[tuple[str, str, str], Finding] = {}
+        self._omissions: dict[tuple[str, str, str], Omission] = {}
         """The open omissions, by validator, duty and type of message."""
         self._passed: Final[dict[tuple[str, str, str], tuple[int, ...]]] = defaultdict(tuple)
         """The highest ``_place`` of a message that got through, under the same keys."""
@@ -55,17 +56,36 @@ class Overrides(Rules):
         """By validator and type: what the shipped replica has made since such a message left."""
         self._last_us: Final[dict[str, int]] = {}
         """When each validator last had an event, and so a chance to clear its omissions."""
+        self._harm: Final = Harm(cluster)
+        cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(VariantHandled, self._on_handled)
 
     def at_end(self, end: RunEnd) -> list[Finding]:
-        grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
         return [
-            finding
-            for finding in self._omissions.values()
-            if finding.at_us + grace_us < self._last_us[finding.node]
+            replace(finding, what=f"{finding.what}; {harm}")
+            for finding, harm in self._old_omissions()
+            if harm
         ]
+
+    def harmless(self) -> list[Finding]:
+        return [finding for finding, harm in self._old_omissions() if not harm]
+
+    def _old_omissions(self) -> Iterator[tuple[Finding, str]]:
+        """Yield each omission that has outlasted the grace period, with its harm, if any."""
+        for omission in self._omissions.values():
+            finding = omission.finding
+            last_us = self._last_us[finding.node]
+            if finding.at_us + self._harm.grace_us < last_us:
+                harm = self._harm.describe(omission, last_us)
+                if not harm and self._context.fails_harmless_omissions:
+                    harm = 'as_release = "0.17.0" makes that a violation even without harm'
+                yield finding, harm
+
+    def _on_block(self, record: Executed) -> None:
+        for omission in self._omissions.values():
+            self._harm.on_block(omission, record)
 
     def _on_handled(self, record: VariantHandled) -> None:
         node, event = record.node, record.event
@@ -76,14 +96,13 @@ class Overrides(Rules):
         if isinstance(event, Receive) and event.message.sender != node and not record.shipped:
             if record.effects:  # the override has its own code for this message
                 self._note_passed(node, TAKE, event.message)
-            elif self._is_genuine(core, event.message) and self._is_due(core, event.message):
-                self._note_omitted(record, TAKE, event.message)
+            elif self._is_genuine(core, event.message):
+                self._note_discarded(record, core, event.message)
         for step in record.shipped:
             if isinstance(step, Receive):
                 self._note_passed(node, TAKE, step.message)
             elif message := _own_message(node, step):
-                self._note_omitted(record, SEND, message)
-                self._unsent[node, message.TYPE].append(message)
+                self._note_made(record, core, step, message)
         for message in filter(None, (_own_message(node, effect) for effect in record.effects)):
             unsent = self._unsent[node, message.TYPE]
             # The shipped replica sends some messages unsigned, or under another key.
@@ -92,17 +111,36 @@ class Overrides(Rules):
                 unsent.clear()
         # A crash loses what was put aside, and a validator that may not vote has no duties.
         if isinstance(event, Boot) or core.halted or not signs(core):
-            self._omissions = {
-                key: finding for key, finding in self._omissions.items() if finding.node != node
-            }
+            self._omissions = {key: each for key, each in self._omissions.items() if key[0] != node}
 
-    def _note_omitted(self, record: VariantHandled, duty: str, message: Message) -> None:
+    def _note_made(
+        self, record: VariantHandled, core: Core, step: Event | Effect, message: Message
+    ) -> None:
+        """A message that the shipped replica has made counts as omitted until it leaves."""
+        self._unsent[record.node, message.TYPE].append(message)
+        self._note_omitted(record, core, SEND, message)
+        omission = self._omissions.get((record.node, SEND, message.TYPE))
+        if omission is not None and isinstance(step, Send):
+            self._harm.on_unanswered(omission, core, step.to, record.at_us)
+
+    def _note_discarded(self, record: VariantHandled, core: Core, message: Message) -> None:
+        if self._is_due(core, message):
+            self._note_omitted(record, core, TAKE, message)
+        omission = self._omissions.get((record.node, TAKE, message.TYPE))
+        if omission is not None and isinstance(message, Status):
+            self._harm.on_unanswered(omission, core, message.sender, record.at_us)
+
+    def _note_omitted(
+        self, record: VariantHandled, core: Core, duty: str, message: Message
+    ) -> None:
         node, key = record.node, (record.node, duty, message.TYPE)
-        if _place(message) > self._passed[key]:  # else it may be a duplicate
+        if _place(message) <= self._passed[key]:  # it may be a duplicate
+            return
+        if key not in self._omissions:
             what, height = duty.format(one(message.TYPE)), self._cluster.validators[node].height
-            self._omissions.setdefault(
-                key, Finding(record.at_us, node, height, what, Failure.LAPSE)
-            )
+            finding = Finding(record.at_us, node, height, what, Failure.LAPSE)
+            self._omissions[key] = Omission(finding, message, is_withheld=duty == SEND)
+        self._harm.on_omitted(self._omissions[key], core, message, record.at_us)
 
     def _note_passed(self, node: str, duty: str, message: Message) -> None:
         key = node, duty, message.TYPE

@@ -373,7 +373,9 @@ class Liveness(ClusterCheck):
 
     def result(self) -> CheckResult:
         result = super().result()
-        result = replace(result, detail=result.detail + self._remark)
+        advice = self._advice()
+        detail = "; ".join((result.detail + self._remark, *advice[:1]))
+        result = replace(result, detail=detail, advice=advice)
         is_late = self.cluster.last_fault_us < self._late_since_us
         if self.context.advisory.within is not None and (is_late or not result.ok):
             result = replace(result, missed_advisory="within")
@@ -393,6 +395,14 @@ class Liveness(ClusterCheck):
                 "window and a checkpoint, in Besu for the votes of over half of the proposers"
             )
         return replace(result, notes=tuple(notes))
+
+    def _advice(self) -> tuple[str, ...]:
+        """Describe each kind of harmless departure from the rules, with its validators."""
+        nodes: dict[str, list[NodeId]] = {}
+        for rules in self._rules:
+            for finding in rules.harmless():
+                nodes.setdefault(finding.what, []).append(finding.node)
+        return tuple(f"{names(sorted(nodes[what]))} {what}" for what in nodes)
 
     def empty(self) -> str:
         count = len(self.cluster.servable())

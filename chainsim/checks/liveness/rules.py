@@ -33,6 +33,10 @@ class Rules:
         """All violations, including those that only the final state shows."""
         return self._first.values()
 
+    def harmless(self) -> Iterable[Finding]:
+        """The departures from these rules that are no violations, because no harm has shown."""
+        return ()
+
 
 class ChangeRules(Rules):
     """Judges why validators leave their views."""

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import warnings
+from pathlib import Path
 from typing import ClassVar
 
 import pytest
 from msgspec.structs import replace
 
-from chainsim import Attack
+from chainsim import Advice, Attack
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
@@ -149,6 +151,63 @@ def unicasts(_replica, event, shipped, kind):
     return effects
 
 
+def holds_lone_change(replica, event, shipped, kind):
+    """One call for a later view can't move a replica, so it waits for a second one."""
+    view = replica.view
+    if is_message(event, kind) and event.message.view > view:
+        replica.kept.append(event)
+        if len({each.message.sender for each in replica.kept}) < 2:
+            return []
+        effects = []
+    else:
+        effects = list(shipped(event))
+        if replica.view == view:
+            return effects
+    due, replica.kept = replica.kept, []
+    for each in due:
+        effects += shipped(replace(each, now_us=event.now_us))
+    return effects
+
+
+def discards_status_of_equals(replica, event, shipped, _kind):
+    """An idle replica has nothing to learn from a peer that is in the same place."""
+    if is_message(event, "status"):
+        status, core = event.message, replica.core
+        is_equal = (status.view, status.active, status.stable, status.executed) == (
+            core.view,
+            core.active,
+            core.stable,
+            core.executed,
+        )
+        if is_equal and core.active and status.slots == core.catch_up.slots():
+            return []
+    return shipped(event)
+
+
+def holds_until_next_vote(replica, event, shipped, kind):
+    """Sends a message only together with its next vote."""
+    effects = []
+    for effect in shipped(event):
+        if isinstance(effect, Broadcast) and is_message(effect, kind):
+            replica.kept.append(effect)
+            continue
+        effects.append(effect)
+        if is_message(effect, "commit"):
+            effects += replica.kept
+            replica.kept = []
+    return effects
+
+
+def holds_until_second_vote(replica, event, shipped, kind):
+    if not is_message(event, kind):
+        return shipped(event)
+    replica.kept.append(event)
+    due = [each for each in replica.kept if each.message.slot() == event.message.slot()]
+    if len({each.message.sender for each in due}) < 2:
+        return []
+    return [effect for each in due for effect in shipped(replace(each, now_us=event.now_us))]
+
+
 class Overriding:
     """Applies ``PLAN`` at one validator, or at all if it names none."""
 
@@ -178,11 +237,11 @@ class RaftVariant(Overriding, Raft):
 
 
 def findings_after_view_change(protocol):
-    """The findings of a run in which r1 becomes the leader, and a checkpoint becomes stable."""
+    """The findings of a run in which r1 becomes the leader, and two checkpoints become stable."""
     settings = {"consensus.checkpoint_interval": 2, "consensus.window": 8}
     c = cluster(4, protocol=protocol, settings=settings)
     c.change_view()
-    for label in "abc":
+    for label in "abcd":
         c.submit(label)
         c.run_for("2s")
     return [finding for check in c.result().checks for finding in check.findings]
@@ -192,11 +251,10 @@ def findings_after_view_change(protocol):
     ("protocol", "override", "kind", "node"),
     [
         (PbftVariant, discards, "new-view", "r3"),
+        (PbftVariant, discards, "view-change", "r3"),
         (PbftVariant, discards, "commit", "r3"),
         (PbftVariant, discards, "checkpoint", "r1"),
-        (PbftVariant, discards, "status", "r3"),
         (PbftVariant, withholds, "prepare", "r3"),
-        (PbftVariant, withholds, "view-change", "r3"),
         (PbftVariant, withholds, "new-view", "r1"),
         (PbftVariant, withholds, "pre-prepare", "r1"),
         (PbftVariant, spoils_signature, "commit", "r3"),
@@ -205,7 +263,6 @@ def findings_after_view_change(protocol):
         (QbftVariant, discards, "proposal", "r3"),
         (QbftVariant, discards, "commit", "r3"),
         (QbftVariant, discards, "round-change", "r1"),
-        (QbftVariant, withholds, "round-change", "r3"),
         (QbftVariant, withholds, "checkpoint", "r3"),
         (QbftVariant, ignores_status_timer, "", "r3"),
     ],
@@ -216,6 +273,87 @@ def test_validator_that_loses_a_type_of_message_or_timer_is_blamed(
     monkeypatch.setattr(Overriding, "PLAN", (override, kind, node))
     findings = findings_after_view_change(protocol)
     assert {it.node for it in findings if it.category == Failure.LAPSE} == {node}
+
+
+def lapses(c):
+    """The texts of a cluster's findings of omitted steps, by validator."""
+    findings = [finding for check in c.result().checks for finding in check.findings]
+    return {each.node: each.what for each in findings if each.category == Failure.LAPSE}
+
+
+def pay(c, label):
+    c.submit(label)
+    c.run_for("3s")
+
+
+@pytest.mark.parametrize(
+    ("protocol", "kind"), [(PbftVariant, "view-change"), (QbftVariant, "round-change")]
+)
+def test_withheld_call_for_a_leader_is_advice_once_and_a_violation_twice(
+    monkeypatch, protocol, kind
+):
+    monkeypatch.setattr(Overriding, "PLAN", (withholds, kind, "r0"))
+    c = cluster(4, protocol=protocol)
+    c.change_view()
+    pay(c, "a")
+    with pytest.warns(Advice, match=f"r0 signed a {kind.upper()}"):
+        c.check()
+    c.change_view()
+    pay(c, "b")
+    assert lapses(c)["r0"].endswith("2 changes of leader without it")
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+def test_discarded_status_is_advice_until_lagging_validators_ask_in_vain(monkeypatch, protocol):
+    monkeypatch.setattr(Overriding, "PLAN", (discards, "status", "r3"))
+    c = cluster(7, protocol=protocol)
+    pay(c, "a")
+    with pytest.warns(Advice, match="r3 held back or discarded a STATUS"):
+        c.check()
+    for label, node in (("b", "r5"), ("c", "r6")):
+        with c.isolate(node):
+            pay(c, label)
+        c.run_for("5s")
+    assert lapses(c)["r3"].endswith("requests of lagging validators unanswered")
+
+
+@pytest.mark.parametrize(
+    ("protocol", "plan"),
+    [
+        (PbftVariant, (holds_lone_change, "view-change", "")),
+        (QbftVariant, (holds_lone_change, "round-change", "")),
+        (PbftVariant, (discards_status_of_equals, "", "")),
+        (QbftVariant, (discards_status_of_equals, "", "r2")),
+        (PbftVariant, (holds_until_next_vote, "checkpoint", "r2")),
+        (QbftVariant, (holds_until_next_vote, "checkpoint", "r2")),
+    ],
+)
+def test_harmless_habit_gives_advice_that_a_blanket_filter_does_not_raise(
+    monkeypatch, protocol, plan
+):
+    monkeypatch.setattr(Overriding, "PLAN", plan)
+    c = cluster(4, protocol=protocol)
+    for label in "abcd":
+        pay(c, label)
+    if plan[0] is holds_lone_change:
+        c.change_view("r3")
+        c.run_for("3s")
+    with warnings.catch_warnings(record=True, action="error") as caught:
+        c.check("safety")
+        assert caught == []
+        c.check()
+    assert [(each.category, each.filename) for each in caught] == [(Advice, __file__)]
+
+
+def test_blocks_that_a_validator_misses_because_of_a_fault_are_no_harm(monkeypatch):
+    monkeypatch.setattr(Overriding, "PLAN", (holds_until_second_vote, "commit", "r3"))
+    c = cluster(4, protocol=PbftVariant)
+    with c.drop("commit", from_=["r0", "r1"], to="r3"):
+        for label in "abc":
+            pay(c, label)
+    c.run_for("3s")
+    with pytest.warns(Advice, match="r3 held back or discarded a COMMIT"):
+        c.check("liveness")
 
 
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
@@ -246,6 +384,16 @@ def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, overr
     base = load("explore-base", (f"consensus.protocol={__name__}:{protocol.__name__}",))
     for seed in range(sized(1, 25)):
         assert run_scenario(drawn(base, "random", model_of(base), seed)).found == ()
+
+
+def test_find_of_release_0_17_0_fails_without_harm_until_the_message_is_passed_on(monkeypatch):
+    """That release saved and shrank the file, for a variant that discards every STATUS."""
+    path = Path(__file__).with_name("discarded-status-find.toml")
+    find = load(str(path), (f"consensus.protocol={__name__}:PbftVariant",))
+    assert run_scenario(find).found == ()
+    monkeypatch.setattr(Overriding, "PLAN", (discards, "status", "v2"))
+    assert [found.category for found in run_scenario(find).found] == [Failure.LAPSE]
+    assert run_scenario(replace(find, as_release=None)).found == ()
 
 
 class VotesTwice(Attack):

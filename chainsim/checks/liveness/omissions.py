@@ -1,0 +1,177 @@
+"""Decides whether a run shows harm from the messages that a variant's ``handle`` has omitted.
+
+A correct variant may hold a message for as long as it can't change anything, such as a lone
+VIEW-CHANGE. So an omission (see ``overrides``) is a violation only if its validator
+
+- missed several blocks, checkpoints or view changes that the others completed,
+- stayed silent as a leader, until a later view decided a block,
+- stays outside a view in which the others decide blocks, or
+- left several requests of lagging validators unanswered.
+
+The other checks tolerate these, because resends, view changes and the other validators make up for
+them. A fault or lost messages could do the same to a correct variant. So harm counts only if it
+arose while the validator had lossless links to a live quorum.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from chainsim.checks.base import Finding
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.trace.records import Executed
+from consensus.common.core import Core
+from consensus.messages import Checkpoint, Message, NewView, Proposal, Vote
+from consensus.types import NodeId, Sequence
+from scenarios.support.rng import PPM
+
+GRACE_INTERVALS: Final = 4
+"""The status intervals for which a variant may put messages aside, as for batching."""
+REPEATED: Final = 2
+"""The missed steps that show harm. A single one is like a lost message, which does none."""
+
+
+class Omitted(NamedTuple):
+    """A message that a validator discarded or withheld, and when."""
+
+    message: Message
+    at_us: int
+
+
+@dataclass
+class Omission:
+    """The messages of one type that a validator has omitted since the last one got through."""
+
+    finding: Finding
+    """Describes the first of them."""
+    first: Message
+    is_withheld: bool
+    """Whether they are the validator's own messages; otherwise it has received them."""
+    steps: dict[Sequence, int] = field(default_factory=dict)
+    """When the first of them was omitted, by the height of its block or checkpoint. A view change
+    has the height of the block that followed it."""
+    unanswered: dict[tuple[NodeId, Sequence], int] = field(default_factory=dict)
+    """When it first denied help to each lagging validator at each of its heights."""
+    unsent_call: Omitted | None = None
+    """The last one that called for a view in which no block has been decided yet."""
+    as_leader: Omitted | None = None
+    """The last one without which the validator could not lead its view."""
+    lost_view_us: int | None = None
+    """The time of such a message, if a later view has decided a block instead."""
+
+
+class Harm:
+    """Collects what follows from each omission, and judges it."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self.grace_us: Final = GRACE_INTERVALS * self._context.parameters.status_interval_us
+
+    def on_omitted(self, omission: Omission, core: Core, message: Message, now_us: int) -> None:
+        """Note the step and the view that an omitted message was for."""
+        view, sequence = message.slot()
+        is_step = isinstance(message, Proposal | Vote | Checkpoint)
+        finished = core.stable if isinstance(message, Checkpoint) else core.executed
+        # A Byzantine leader can leave a validator with too few votes to act on.
+        if is_step and sequence > finished and core.leader in self._context.honest:
+            omission.steps.setdefault(sequence, now_us)
+        is_call = isinstance(message, self._context.protocol.changes)
+        if is_call and omission.is_withheld:
+            omission.unsent_call = Omitted(message, now_us)
+        # A leader opens its view with the calls of others, and leads it with its own proposals.
+        is_for_leading = (
+            isinstance(message, Proposal | NewView) if omission.is_withheld else is_call
+        )
+        if is_for_leading and core.leader == core.id and view == core.view:
+            omission.as_leader = Omitted(message, now_us)
+
+    def on_unanswered(self, omission: Omission, core: Core, peer: NodeId, now_us: int) -> None:
+        """Note that a validator ignored a peer's STATUS, or withheld an answer. That counts if it
+        has the peer's next block, and the peer has long lacked it."""
+        if peer not in self._context.honest:
+            return
+        height = self._cluster.validators[peer].height
+        decided_us = self._cluster.block_us.get(height + 1, now_us)
+        if height < core.executed and decided_us + self.grace_us < now_us:
+            omission.unanswered.setdefault((peer, height), now_us)
+
+    def on_block(self, omission: Omission, record: Executed) -> None:
+        """Note whether the others have changed the view without the validator, or to replace it."""
+        call = omission.unsent_call
+        if call is not None and self._views_beyond(call.message, record) >= 0:
+            omission.steps[record.sequence] = call.at_us
+            omission.unsent_call = None
+        led = omission.as_leader
+        if led is not None and self._views_beyond(led.message, record) > 0:
+            # An operator can end the view of a leader that is only waiting.
+            states = self._cluster.validators.values()
+            if all(state.asked_us <= led.at_us for state in states):
+                omission.lost_view_us = led.at_us
+
+    def _views_beyond(self, message: Message, record: Executed) -> int:
+        """By how many views a block was decided after the view of ``message``; negative if it was
+        decided before, or if their views can't be compared."""
+        view, sequence = message.slot()
+        # Under QBFT, each height counts its rounds from 0.
+        if record.block is None or (self._context.protocol.rounds and sequence != record.sequence):
+            return -1
+        return record.block.certificate.view - view
+
+    def describe(self, omission: Omission, now_us: int) -> str:
+        """The harm that the run shows by ``now_us``, as a clause; empty if it shows none."""
+        since_us = self._undisturbed_since(omission.finding.node)
+        if since_us is None:
+            return ""
+        last = self._last_completed(omission.first)
+        missed = sum(step <= last and at_us >= since_us for step, at_us in omission.steps.items())
+        if missed >= REPEATED:
+            return f"the others completed {missed:,} {self._steps_of(omission.first)} without it"
+        if omission.lost_view_us is not None and omission.lost_view_us >= since_us:
+            return "the others replaced it as their leader"
+        if self._stays_outside_view(omission, since_us, now_us):
+            return "the others decide blocks in a view that it hasn't entered"
+        unanswered = sum(at_us >= since_us for at_us in omission.unanswered.values())
+        if unanswered >= REPEATED:
+            return f"it left {unanswered:,} requests of lagging validators unanswered"
+        return ""
+
+    def _steps_of(self, message: Message) -> str:
+        if isinstance(message, self._context.protocol.changes):
+            return "changes of leader"
+        return "checkpoints" if isinstance(message, Checkpoint) else "blocks"
+
+    def _last_completed(self, message: Message) -> Sequence:
+        """The highest checkpoint that is stable anywhere, or for other messages the top block."""
+        if isinstance(message, Checkpoint):
+            return max(self._cluster.validators[node].stable for node in self._context.honest)
+        return self._cluster.top
+
+    def _stays_outside_view(self, omission: Omission, since_us: int, now_us: int) -> bool:
+        """Whether others have long been at work in the view that a discarded message was for."""
+        cluster, message, protocol = self._cluster, omission.first, self._context.protocol
+        if omission.is_withheld or protocol.rounds or not isinstance(message, protocol.changes):
+            return False
+        view, _ = message.slot()
+        entered_us = {}
+        for node in self._context.honest:
+            state = cluster.validators[node]
+            if state.entered_us is not None and (state.epoch, state.view) >= (message.epoch, view):
+                entered_us[node] = state.entered_us
+        if not entered_us or omission.finding.node in entered_us:
+            return False
+        start_us = min(entered_us.values())
+        is_at_work = cluster.block_us[cluster.top] > start_us
+        return is_at_work and since_us <= start_us and start_us + self.grace_us < now_us
+
+    def _undisturbed_since(self, node: NodeId) -> int | None:
+        """Since when a validator has had lossless links to a live quorum; None if it has none."""
+        connectivity = self._cluster.connectivity
+        for quorum in connectivity.quorums():
+            since_us = connectivity.connected_since(node, quorum)
+            if since_us is not None:
+                conditions = self._cluster.bounds.conditions(quorum.members | {node}, since_us)
+                if conditions.delivery_ppm == PPM:
+                    return since_us
+        return None
