@@ -17,7 +17,8 @@ from typing import Any, Literal
 import msgspec
 
 from consensus.conduct import Conduct, configured
-from consensus.evidence import Judge
+from consensus.crypto import Verifier
+from consensus.evidence import Judge, Rules, public_rules
 from consensus.forensics import Forensics
 from consensus.lazy import lazy
 from consensus.messages import (
@@ -41,7 +42,16 @@ from consensus.messages import (
 )
 from consensus.parameters import Parameters
 from consensus.records import LogRecord
-from consensus.types import Committee, Digest, FaultBound, NodeId, Sequence, Tolerance, View
+from consensus.types import (
+    Committee,
+    Digest,
+    FaultBound,
+    LeaderRule,
+    NodeId,
+    Sequence,
+    Tolerance,
+    View,
+)
 
 LEADER_ELECTED = "leader-elected"
 """The milestone of a validator that has won an election; its ``view`` is the term."""
@@ -99,8 +109,14 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     this is set, a booting replica drops its stored blocks from the first one whose certificate
     contains a vote of its own that its vote log lacks."""
 
-    leader: Callable[[Committee, View, NodeId], NodeId] = rotating
-    """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader."""
+    leader: LeaderRule = rotating
+    """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader, which is one
+    of ``committee.leaders``. Checks, attacks and outputs follow it. It must not read the members'
+    keys, which outputs don't have."""
+    follows_leader: bool = False
+    """Whether a variant of PBFT or QBFT lets ``leader`` decide who leads: its replicas, clients,
+    certificates and proofs then follow that function. Without this, the variant's own code must
+    implement the order. Under PBFT, the function must not depend on the last proposer."""
     contacts: Contacts = the_primary
     """Maps (committee, last known view) to the recipients of a client's new request."""
     rounds: bool = False
@@ -182,7 +198,24 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def leader_of(self, committee: Committee, view: View, last: NodeId = "") -> NodeId:
         """The leader of ``view``; ``last`` is the proposer of the previous block, if known.
         All code outside the protocols asks here, and never computes a leader itself."""
-        return self.leader(committee, view, last)
+        return committee.leader_by(self.leader, view, last)
+
+    def as_followed(self, committee: Committee) -> Committee:
+        """``committee`` as replicas, clients and the judges of proofs must see it."""
+        return committee.led_by(self.leader) if self.follows_leader else committee
+
+    def evidence_rules(
+        self,
+        chain: bytes,
+        committee: Committee,
+        before: Committee | None,
+        window: Sequence,
+        verifier: Verifier,
+    ) -> Rules:
+        """The rules by which a third party judges a proof of misbehaviour in ``committee``'s epoch.
+        ``before`` is the previous epoch's committee, if any."""
+        followed = self.as_followed(committee)
+        return public_rules(chain, followed, before, window, verifier, self.evidence)
 
     @property
     def shows_votes(self) -> bool:

@@ -25,7 +25,7 @@ from consensus.idle import Idle, Skip
 from consensus.messages import CertifiedState, Message, Request
 from consensus.parameters import CLOCK_DRIFT_US, Parameters, QbftOptions
 from consensus.rejections import Rejection, ignore
-from consensus.types import Committee, NodeId, Sequence, View
+from consensus.types import Committee, LeaderRule, NodeId, Sequence, View
 
 __all__ = [
     "CLOCK_DRIFT_US",
@@ -388,10 +388,26 @@ def declaration_of(name: str) -> Declaration:
         base = declaration_of(declared.family)
         if (declared.proposal, declared.votes) != (base.proposal, base.votes):
             declared = msgspec.structs.replace(declared, family="")
+    if has_own_leader_rule(declared) and not declared.follows_leader:
+        from consensus.own_leaders import rule_in_force  # It needs this module's ``Environment``.
+
+        rule = rule_in_force(maker, declared.leader, _shipped_rule(declared), declared.tuning)
+        declared = msgspec.structs.replace(declared, leader=rule)
     log_record = getattr(maker, "LOG_RECORD", declared.log_record)
     if log_record is declared.log_record:
         return declared
     return msgspec.structs.replace(declared, log_record=log_record)
+
+
+def has_own_leader_rule(declared: Declaration) -> bool:
+    """Whether a variant of PBFT or QBFT declares another order of leaders than the shipped one."""
+    is_variant = bool(declared.family) or declared.specified or declared.qbft_rules
+    return is_variant and declared.leader is not _shipped_rule(declared)
+
+
+def _shipped_rule(declared: Declaration) -> LeaderRule:
+    family = "qbft" if declared.qbft_rules or declared.family == "qbft" else "pbft"
+    return cast(Declaration, built_in_declaration(family)).leader
 
 
 def built_in_declaration(name: str) -> Declaration | None:

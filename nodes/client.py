@@ -69,7 +69,8 @@ class Client:
         self.id: Final = id
         self.party: Final = party
         self._chain: Final = genesis.hash
-        self._configurations: Final = Configurations(genesis.committee, genesis.hash, spec.verifier)
+        first = spec.declared.as_followed(genesis.committee)
+        self._configurations: Final = Configurations(first, genesis.hash, spec.verifier)
         self._signer: Final = signer
         self._cosigners = cosigners
         self._keys_of: Final = keys_of

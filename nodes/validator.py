@@ -107,7 +107,7 @@ class Validator:
         environment = Environment(
             id=id_,
             chain=genesis.hash,
-            committee=genesis.committee,
+            committee=self._declared.as_followed(genesis.committee),
             signer=signer,
             verifier=spec.verifier,
             parameters=parameters,

@@ -76,7 +76,8 @@ class Core(core.Core):
 
     def proposer_in(self, view: View) -> NodeId:
         """The proposer of round ``view`` at the current height (rule 2)."""
-        return proposer_of(self.committee, view, self.last)
+        committee = self.committee
+        return committee.leader_by(committee.leader_rule or proposer_of, view, self.last)
 
     @property
     def leader(self) -> NodeId:

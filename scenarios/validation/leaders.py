@@ -1,4 +1,4 @@
-"""Checks ``consensus.leaders``: the protocol must follow it, and each entry must name somebody."""
+"""Checks who leads: the list ``consensus.leaders``, and a variant's own order of leaders."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from typing import Final
 
 from consensus.common.replica import Replica
 from consensus.errors import ConfigurationError
-from consensus.protocol import find_protocol, is_external
+from consensus.protocol import find_protocol, has_own_leader_rule, is_external
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.market.committee import leaders_picked
+from scenarios.market.committee import keyless_committee, leaders_picked
 from scenarios.market.genesis_merge import merged
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
 from scenarios.plan.newcomers import all_ledger_nodes
@@ -21,7 +21,16 @@ SELECTORS: Final = ("role:", "city:", "owner:", ALL_VALIDATORS)
 
 
 def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report a list of leaders that can't be followed."""
+    """Report a list of leaders, or a variant's order of them, that can't be followed."""
+    problems = list(_list_problems(scenario))
+    yield from problems
+    if problems or not scenario.validators or not whole((scenario.consensus, scenario.validators)):
+        return
+    if reason := _why_own_order_fails(scenario):
+        yield ScenarioError("consensus.protocol", f"its DECLARATION.leader {reason}")
+
+
+def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     entries = scenario.consensus.leaders
     if entries is None or not whole((entries, scenario.validators, scenario.observers)):
         return
@@ -54,6 +63,31 @@ def _picks_nobody(scenario: Scenario, entry: str) -> str:
         f"{quoted(entry)} picks none of the first validators; use one of {', '.join(valid)}, "
         "or name a later validator by its id"
     )
+
+
+def _why_own_order_fails(scenario: Scenario) -> str:
+    """Try a variant's rule on the first validators; return its flaw, or "" if none shows."""
+    protocol = declared(scenario)
+    # A rule that only describes its variant was never checked, so only a list makes it matter.
+    must_honour_list = has_own_leader_rule(protocol) and scenario.consensus.leaders
+    has_distinct_ids = len({node.id for node in scenario.validators}) == len(scenario.validators)
+    if not (protocol.follows_leader or must_honour_list) or not has_distinct_ids:
+        return ""
+    committee = keyless_committee(scenario)
+    for view in range(2 * committee.n):
+        try:
+            named = [protocol.leader_of(committee, view, last) for last in ("", *committee.leaders)]
+        except Exception as error:  # the user's own function, which may raise anything
+            return f"raised {error!r} for view {view}; it must return a validator's id"
+        for leader in named:
+            if leader not in committee.leaders:
+                return f"names {leader!r} for view {view}; let it choose among committee.leaders"
+        if protocol.follows_leader and not protocol.rounds and len(set(named)) > 1:
+            return (
+                "depends on the last proposer, but PBFT keeps one leader for a whole view; "
+                "use only the committee and the view, or derive the variant from QBFT"
+            )
+    return ""
 
 
 def _why_protocol_ignores_list(scenario: Scenario) -> str:

@@ -38,6 +38,7 @@ from scenarios.warning.issue_rates import rate_warnings, verb_warnings
 from scenarios.warning.market_warnings import market_warnings
 from scenarios.warning.old_rules import upgrade_warnings
 from scenarios.warning.opening_holdings import holding_warnings, unknown_country_warnings
+from scenarios.warning.own_leaders import unused_order_warnings
 from scenarios.warning.permissions import permission_warnings
 from scenarios.warning.replaced_keys import replaced_key_warnings
 from scenarios.warning.scripted_rates import scripted_rate_warnings
@@ -179,6 +180,7 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     _estimated_idle_time,
     lambda valid: valid.misleading_amounts,
     _missing_day,
+    lambda valid: unused_order_warnings(valid.scenario),
     _unless_stored(_prices),
     _unless_stored(lambda valid: limit_warnings(valid.scenario)),
     _unless_stored(_opening_holdings),

@@ -52,6 +52,7 @@ from chainsim.trace.records import (
 from chainsim.trace.records import Final as Confirmed
 from consensus.causes import Cause, cause_of
 from consensus.messages import NULL_DIGEST
+from consensus.protocol import has_own_leader_rule
 
 _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
 _NAMES: Final[dict[type[Record], Iterable[str]]] = {
@@ -94,6 +95,7 @@ class FollowsSpecification(Check):
             self._signatures.verifies,
             context.parameters.status_interval_us,
             context.committee.listed_leaders,
+            self._declared_primary if has_own_leader_rule(context.protocol) else None,
         )
         self._specification: Final = Specification(self._facts)
         self._validators: Final = self._facts.validators
@@ -109,6 +111,10 @@ class FollowsSpecification(Check):
         """Whether a safety rule is broken; that finding is always the last one."""
         context.roster.on_join.append(self._joined)
         context.roster.on_turn.append(self._release)
+
+    def _declared_primary(self, epoch: int, members: tuple[str, ...], view: int) -> str:
+        committee = self.context.committee.keyless_successor(epoch, members)
+        return self.context.protocol.leader_of(committee, view)
 
     def _joined(self, name: str) -> None:
         if not self._rejected:

@@ -91,25 +91,46 @@ class Moment(msgspec.Struct, frozen=True):
     durable: int = 0
 
 
+OwnOrder = Callable[[int, tuple[str, ...], int], str]
+"""A variant's order of primaries: maps (epoch, members, view) to the primary."""
+
+
 class Era:
     """One epoch: its members in proposer order, and the sequence numbers that it decides."""
 
-    __slots__ = ("epoch", "first", "leaders", "members", "names", "quorum", "weak_quorum")
+    __slots__ = (
+        "epoch",
+        "first",
+        "leaders",
+        "members",
+        "names",
+        "own_order",
+        "quorum",
+        "weak_quorum",
+    )
 
     def __init__(
-        self, epoch: int, first: int, members: tuple[str, ...], listed: tuple[str, ...] = ()
+        self,
+        epoch: int,
+        first: int,
+        members: tuple[str, ...],
+        listed: tuple[str, ...] = (),
+        own_order: OwnOrder | None = None,
     ) -> None:
         """``listed`` has the validators that the chain lets lead; it is empty if all may."""
         self.epoch: Final = epoch
         self.first: Final = first
         self.members: Final = members
         self.names: Final = frozenset(members)
+        self.own_order: Final = own_order
         self.leaders: Final = tuple(name for name in listed if name in members) or members
         self.quorum: Final = quorum(len(members))
         self.weak_quorum: Final = weak_quorum(len(members))
 
     def primary(self, view: int) -> str:
         """The primary of ``view``: the members that may lead take turns."""
+        if self.own_order is not None:
+            return self.own_order(self.epoch, self.members, view)
         return self.leaders[view % len(self.leaders)]
 
 
@@ -188,6 +209,7 @@ class Facts:
         signed: Signed = lambda signer, statement, signature: True,
         status_us: int = 0,
         listed_leaders: tuple[str, ...] = (),
+        own_order: OwnOrder | None = None,
     ) -> None:
         """``interval`` is the checkpoint interval K, ``window`` the log window L, ``null`` the null
         batch's digest, ``status_us`` the status interval; ``signed`` verifies Byzantine votes."""
@@ -200,7 +222,8 @@ class Facts:
         self.justified: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
         """Honest signer -> the statements that its steps so far justify."""
         self.listed_leaders: Final = listed_leaders
-        self.eras: Final = [Era(0, 1, tuple(members), listed_leaders)]
+        self.own_order: Final = own_order
+        self.eras: Final = [Era(0, 1, tuple(members), listed_leaders, own_order)]
         self._honest: Final = honest
         self.scheduled: int | None = None
         """The current epoch's last sequence B, once a reconfiguration is ordered (rule 27)."""

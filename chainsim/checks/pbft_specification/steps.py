@@ -178,7 +178,9 @@ class Specification:
         if not fault:
             facts.scheduled = None
             epoch = facts.eras[-1].epoch + 1
-            facts.eras.append(Era(epoch, sequence + 1, members, facts.listed_leaders))
+            facts.eras.append(
+                Era(epoch, sequence + 1, members, facts.listed_leaders, facts.own_order)
+            )
         return fault
 
     def installs(

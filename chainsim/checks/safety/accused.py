@@ -5,7 +5,7 @@ from __future__ import annotations
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.trace.records import Accused, NodeChanged, Record, Signed
-from consensus.evidence import public_rules, verify
+from consensus.evidence import verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
 
@@ -48,9 +48,8 @@ class Accusations(Check):
         context = self.context
         if evidence is None or evidence.first.epoch != context.committee.epoch:
             return "" if evidence is None else f" (in epoch {evidence.first.epoch})"
-        window, kinds = context.parameters.window, context.protocol.evidence
-        rules = public_rules(
-            context.chain, context.committee, None, window, context.verifier, kinds
+        rules = context.protocol.evidence_rules(
+            context.chain, context.committee, None, context.parameters.window, context.verifier
         )
         verdict = verify(evidence, rules)
         return f": {verdict.why}" if verdict.holds else f", and it proves nothing: {verdict.why}"

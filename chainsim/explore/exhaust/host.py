@@ -66,7 +66,7 @@ class ReplicaHost:
             Environment(
                 id=name,
                 chain=setting.chain,
-                committee=setting.committee,
+                committee=declaration_of(setting.protocol).as_followed(setting.committee),
                 signer=setting.keys.validator(name),
                 verifier=setting.verifier,
                 parameters=setting.parameters,

@@ -8,7 +8,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.results.history.run_history import History
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proposed
-from consensus.evidence import Rules, public_rules, verify
+from consensus.evidence import Rules, verify
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
@@ -63,8 +63,8 @@ class Equivocations:
         if epoch not in committees:
             return None
         members = committees[epoch], committees.get(epoch - 1)
-        window, kinds = context.parameters.window, context.protocol.evidence
-        return public_rules(context.chain, *members, window, context.verifier, kinds)
+        window = context.parameters.window
+        return context.protocol.evidence_rules(context.chain, *members, window, context.verifier)
 
 
 def _kind(proposal: Proposal) -> str:

@@ -20,7 +20,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
-from consensus.evidence import Rules, Verdict, public_rules, verify
+from consensus.evidence import Rules, Verdict, verify
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of
@@ -57,9 +57,8 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
         """Verification rules for ``epoch``. Raises ``KeyError`` if its committee is unknown."""
         before = self.committees.get(epoch - 1)
         verifier = self.scheme.verifier()
-        kinds = declaration_of(self.protocol).evidence
-        committee = self.committees[epoch]
-        return public_rules(self.chain, committee, before, self.window, verifier, kinds)
+        protocol, committee = declaration_of(self.protocol), self.committees[epoch]
+        return protocol.evidence_rules(self.chain, committee, before, self.window, verifier)
 
 
 class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
@@ -165,8 +164,9 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
 
 
 def _protocol_field(protocol: str) -> str | msgspec.UnsetType:
-    """A file's ``protocol`` field: unset if the protocol uses PBFT's evidence rules."""
-    same = declaration_of(protocol).evidence is declaration_of(DEFAULT).evidence
+    """A file's ``protocol`` field: unset if the protocol uses PBFT's evidence rules and leaders."""
+    declared = declaration_of(protocol)
+    same = declared.evidence is declaration_of(DEFAULT).evidence and not declared.follows_leader
     return msgspec.UNSET if same else protocol
 
 
@@ -227,9 +227,9 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
         earlier = committee.successor(content.epoch - 1, before) if before else None
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
-    kinds = _declared(content.protocol).evidence
-    verifier = scheme.verifier()
-    rules = public_rules(content.chain, committee, earlier, content.window, verifier, kinds)
+    rules = _declared(content.protocol).evidence_rules(
+        content.chain, committee, earlier, content.window, scheme.verifier()
+    )
     verdict = verify(what, rules)
     if verdict.holds and verdict.why != content.proven:
         return Verdict(False, f"the file's claim differs from what it proves: {verdict.why}")

@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from consensus.evidence import public_rules, verify
+from consensus.evidence import verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, FaultBound
 from nodes.ledger.context import TxContext
@@ -49,13 +49,12 @@ def submit(ctx: TxContext, body: Evidence) -> None:
         raise Refused(E_EVIDENCE, f"there was no epoch {found.first.epoch}")
     if ctx.block.verifier is None:
         raise Refused(E_EVIDENCE, "this ledger can't check signatures")
-    rules = public_rules(
+    rules = ctx.block.protocol.evidence_rules(
         ctx.genesis.hash,
         committee,
         _committee(ctx, committee.epoch - 1),
         ctx.genesis.window,
         ctx.block.verifier,
-        ctx.block.protocol.evidence,
     )
     verdict = verify(found, rules)
     if not verdict.holds:

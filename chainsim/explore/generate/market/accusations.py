@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from consensus.declaration import Declaration, Opens
 from consensus.encoding import digest_of, encode
-from consensus.evidence import Rules, public_rules, verify
+from consensus.evidence import Rules, verify
 from consensus.messages import Checkpoint, Message, PreparedCertificate, ViewChange, signed
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, NodeId
@@ -47,9 +47,7 @@ def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[t
     if culprit is None:
         return
     verifier = plan.context.keys.scheme.verifier()
-    rules = public_rules(
-        genesis.hash, genesis.committee, None, genesis.window, verifier, protocol.evidence
-    )
+    rules = protocol.evidence_rules(genesis.hash, genesis.committee, None, genesis.window, verifier)
     alike: dict[tuple[str, str], list[Misbehaviour]] = {}
     for each in _candidates(protocol, plan, culprit):
         alike.setdefault((each.culprit, _verdict_on(each, rules)), []).append(each)

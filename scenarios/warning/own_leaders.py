@@ -1,0 +1,26 @@
+"""Advises the author of a variant whose declared order of leaders has no effect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus.declaration import rotating
+from consensus.errors import ConfigurationError
+from consensus.protocol import find_protocol
+from scenarios.errors import AdviceText
+from scenarios.schema import Scenario, declared
+
+
+def unused_order_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn if a variant declares an order of leaders, but its replicas keep the shipped one."""
+    name = scenario.consensus.protocol
+    try:
+        written = getattr(find_protocol(name), "DECLARATION", None) if ":" in name else None
+    except ConfigurationError:  # an external protocol, or a stored run's
+        return
+    # ``declared`` has the order that is in force; ``rotating`` is the field's default.
+    if written and written.leader not in (rotating, declared(scenario).leader):
+        yield AdviceText(
+            f"consensus.protocol: {name} declares an order of leaders, but its replicas keep the "
+            "shipped one; add follows_leader=True to its DECLARATION"
+        )

@@ -1,0 +1,223 @@
+"""Only the validators of ``consensus.leaders`` lead, and a variant may have its own order."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from chainsim import load, run
+from chainsim.cli.evidence import judged
+from chainsim.results.history.evidence import read_evidence
+from chainsim.runs.build import build
+from chainsim.support.exit_codes import Refused
+from chainsim.testing import Advice, CheckFailed, cluster
+from consensus.declaration import rotating
+from consensus.pbft.replica import Replica as Pbft
+from consensus.qbft.core import Core as QbftCore
+from consensus.qbft.replica import Replica as Qbft
+from consensus.types import Committee, Member
+from scenarios.market.committee import keyless_committee
+from scenarios.market.genesis import cheap_genesis
+
+pytestmark = pytest.mark.slow
+
+both = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+
+BASE = """
+schema = 6
+name = "leaders"
+duration = "30s"
+validators = 4
+workload = [{ kind = "transfers", rate = "2/s", stop = "8s" }]
+"""
+
+
+def backwards(committee, view, _last):
+    return committee.leaders[(-1 - view) % len(committee.leaders)]
+
+
+def one_ahead(committee, view, _last):
+    return committee.primary(view + 1)
+
+
+def two_views_each(committee, view, _last):
+    return committee.primary(view // 2)
+
+
+def before_the_last(committee, view, last):
+    return committee.ids[(max(committee.position(last), 0) - 1 - view) % committee.n]
+
+
+def variant(base, name, init=None, **fields):
+    """A subclass with these fields in its declaration. Runs import it from this module."""
+    members = {"__module__": __name__, "DECLARATION": replace(base.DECLARATION, **fields)}
+    if init:
+        members["__init__"] = init
+    globals()[name] = type(name, (base,), members)
+    return f"{__name__}:{name}"
+
+
+def leaders_through_crashes(c, crashes=2):
+    """Crash the leader several times, and return who led before and after each crash."""
+    leaders = [c.leader]
+    for number in range(crashes):
+        victim = c.leader
+        c.crash(victim)
+        c.submit(f"payment {number}")
+        c.run_until(lambda c, label=f"payment {number}": label in c.final, within="5m")
+        c.restart(victim)
+        c.settle()
+        leaders.append(c.leader)
+    c.check()
+    return leaders
+
+
+def refusal(source, **settings):
+    with pytest.raises(Refused) as caught:
+        load(source, settings={f"consensus.{key}": value for key, value in settings.items()})
+    return str(caught.value)
+
+
+def test_listed_members_take_turns_and_all_lead_once_none_is_left():
+    first = Committee(0, (Member(id_, b"") for id_ in "abcd"), listed_leaders="ceb")
+    assert [first.primary(view) for view in range(3)] == ["c", "b", "c"]
+    assert first.keyless_successor(1, "abcde").leaders == ("c", "e", "b")
+    assert first.keyless_successor(1, "ad").leaders == ("a", "d")
+
+
+@both
+def test_only_listed_validators_replace_a_crashed_leader(protocol):
+    c = cluster(4, protocol=protocol, settings={"consensus.leaders": ["r3", "r1"]})
+    leaders = leaders_through_crashes(c)
+    # Under QBFT, r1 proposes the payment's block, and then it is r3's turn again.
+    assert leaders == {"pbft": ["r3", "r1", "r3"], "qbft": ["r3", "r3", "r3"]}[protocol]
+
+
+def test_selectors_names_and_later_validators_become_the_list_of_the_genesis():
+    entries = ["Central Bank", "city:islamabad", "role:ministry", "exchange-c"]
+    scenario = load("programme", settings={"consensus.leaders": entries})
+    genesis = cheap_genesis(scenario)
+    assert genesis.leaders == ("central-bank", "ministry", "regulator", "exchange-c")
+    assert keyless_committee(scenario).leaders == genesis.committee.leaders == genesis.leaders[:3]
+    assert genesis.hash != replace(genesis, leaders=msgspec.UNSET).hash
+
+
+@both
+def test_a_listed_validator_leads_once_it_is_admitted(protocol):
+    settings = {
+        "consensus.protocol": protocol,
+        "consensus.leaders": ["exchange-c", "role:licensor", "v1"],
+    }
+    settings["steps"] = [{"license": "exchange-c"}, {"admit": "exchange-c"}]
+    c = cluster(scenario="programme", settings={**settings, "workload": [], "expect": {}})
+    c.run_for("30s")
+    c.settle()
+    assert c.replica("ministry").committee.leaders[0] == "exchange-c"
+    c.check()
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({"protocol": "raft"}, "Raft must be free to elect"),
+        ({"protocol": "besu"}, "Besu lets every validator propose"),
+        ({"protocol": "chainsim.examples.hotstuff:HotStuff"}, "in its own code"),
+        ({"protocol": "chainsim.examples.one_leader:OneLeader"}, "in its own code"),
+        ({"leaders": []}, "at least one validator"),
+        ({"leaders": ["v0", "nobody"]}, 'unknown validator "nobody"'),
+        ({"leaders": ["role:bank"]}, "picks none of the first validators"),
+        ({"leaders": ["random:1"]}, "expected an id"),
+    ],
+)
+def test_a_list_that_cannot_be_followed_is_refused_with_its_reason(settings, reason):
+    assert reason in refusal(BASE, **{"leaders": ["v0", "v1"], **settings})
+
+
+@pytest.mark.parametrize("own_order", [False, True])
+def test_a_proof_of_cheating_verifies_only_with_the_true_leaders(own_order, tmp_path):
+    settings = {"consensus.leaders": ["v3", "v2"]}
+    if own_order:
+        settings = {
+            "consensus.protocol": variant(Pbft, "Proving", leader=backwards, follows_leader=True)
+        }
+    faults = ["crash node=v3 at=2s for=10s", "byzantine node=v2 behaviour=bogus-new-view"]
+    done = run(BASE, settings={**settings, "faults": faults}, out=tmp_path)
+    (path,) = done.folder.glob("evidence/*v2*")
+    content = read_evidence(path, done.scenario.consensus.protocol)
+    assert judged(content, done.scenario)[0].holds
+    # Under the usual order, v2 doesn't lead view 1, so its NEW-VIEW would prove nothing.
+    usual = replace(content, leaders=msgspec.UNSET, protocol=msgspec.UNSET)
+    assert not judged(usual, None)[0].holds
+
+
+@pytest.mark.parametrize(
+    ("base", "rule", "expected"),
+    [
+        (Pbft, backwards, ["r3", "r2", "r1"]),
+        (Pbft, one_ahead, ["r1", "r2", "r3"]),
+        (Pbft, two_views_each, ["r0", "r1", "r2"]),
+        (Qbft, backwards, ["r3", "r3", "r3"]),
+        (Qbft, before_the_last, ["r3", "r1", "r3"]),
+    ],
+)
+def test_one_function_gives_a_variant_its_own_order(base, rule, expected):
+    c = cluster(4, protocol=variant(base, "Following", leader=rule, follows_leader=True))
+    assert leaders_through_crashes(c) == expected
+
+
+@pytest.mark.parametrize("own_order", [False, True])
+def test_the_specification_accepts_other_leaders(own_order):
+    settings = {"consensus.leaders": ["v3", "v1"]}
+    if own_order:
+        protocol = variant(Pbft, "Specified", leader=backwards, follows_leader=True)
+        settings = {"consensus.protocol": protocol}
+    scenario = load(BASE, {**settings, "faults": ["crash node=v3 at=2s for=10s"]})
+    result = build(scenario, further=("specification",)).run()
+    (check,) = (check for check in result.checks if check.name == "specification")
+    assert check.ok
+    assert check.judged
+
+
+def test_the_checks_follow_an_order_that_the_variant_implements_itself():
+    class OwnCore(QbftCore):
+        def proposer_in(self, view):
+            return before_the_last(self.committee, view, self.last)
+
+    def init(self, environment):
+        Qbft.__init__(self, environment)
+        self.core.__class__ = OwnCore
+
+    c = cluster(4, protocol=variant(Qbft, "Declared", init, leader=before_the_last))
+    assert leaders_through_crashes(c)[0] == "r3"
+
+    undeclared = cluster(4, protocol=variant(Qbft, "Undeclared", init))
+    with pytest.raises(CheckFailed):
+        leaders_through_crashes(undeclared)
+
+
+def test_a_variant_of_qbft_that_leaves_the_field_out_keeps_its_leaders():
+    shipped = leaders_through_crashes(cluster(4, protocol="qbft"))
+    c = cluster(4, protocol=variant(Qbft, "LeftOut", leader=rotating))
+    assert leaders_through_crashes(c) == shipped
+
+
+@pytest.mark.parametrize(("base", "protocol"), [(Pbft, "pbft"), (Qbft, "qbft")])
+def test_an_order_that_is_only_declared_changes_no_leader_and_gets_advice(base, protocol):
+    with pytest.warns(Advice, match="follows_leader=True"):
+        c = cluster(4, protocol=variant(base, "OnlyDeclared", leader=backwards))
+    assert leaders_through_crashes(c) == leaders_through_crashes(cluster(4, protocol=protocol))
+
+
+@pytest.mark.parametrize(
+    ("base", "rule", "settings", "reason"),
+    [
+        (Pbft, before_the_last, {}, "depends on the last proposer"),
+        (Pbft, lambda committee, view, last: view, {}, "names 0 for view 0"),
+        (Qbft, lambda committee, view, last: committee.ids[view], {}, "raised IndexError"),
+        (Qbft, before_the_last, {"leaders": ["v0", "v1"]}, "choose among committee.leaders"),
+    ],
+)
+def test_an_order_that_cannot_work_is_refused(base, rule, settings, reason):
+    protocol = variant(base, "Unworkable", leader=rule, follows_leader=True)
+    assert reason in refusal(BASE, protocol=protocol, **settings)
