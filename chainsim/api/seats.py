@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final
 
@@ -11,21 +11,22 @@ from msgspec.structs import replace
 
 from chainsim.api.table import Table
 from chainsim.results.figures.validators.coalitions import (
+    GROUPINGS,
     cities_needed,
+    leaders_among,
     require_correct_quorum,
     smallest,
-    thresholds,
+    thresholds_for,
     to_fork,
     to_halt,
     to_hold_lead,
 )
-from chainsim.results.wording.downtime import cause
+from chainsim.results.wording.downtime import NO_LEADER, cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
-from scenarios.market.node_groups import owner_of
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
 from scenarios.plan.node_names import NodeNames
@@ -99,15 +100,17 @@ class Seats(GivesHints):
 
     @cached_property
     def causes(self) -> Table:
-        """The main causes of the time that each validator set spends without a quorum."""
-        return Table.of(
-            ("set", "cause", "hours_per_year"),
-            (
-                (name, cause(it), it.hours_per_year)
-                for name, down in self.downtime.items()
-                for it in down.no_quorum.contributors
-            ),
-        )
+        """The main causes of the time that each validator set spends without a quorum, or
+        without a leader.
+        """
+        rows = []
+        for name, down in self.downtime.items():
+            if down.no_leader_hours_per_year:
+                rows.append((name, NO_LEADER, down.no_leader_hours_per_year))
+            rows += [
+                (name, cause(each), each.hours_per_year) for each in down.no_quorum.contributors
+            ]
+        return Table.of(("set", "cause", "hours_per_year"), rows)
 
     def __repr__(self) -> str:
         return repr(self.table)
@@ -124,38 +127,42 @@ class Seats(GivesHints):
         - ``max_faulty``, ``max_byzantine``: The numbers of faulty and of Byzantine validators that
           the set tolerates.
         - ``halt``, ``fork``, ``hold_lead``: The coalitions that can halt the network, fork it, or
-          keep requests out for good. In each, ``validators`` is the number that it takes.
+          keep requests out for good. In each, ``validators`` is the fewest that it takes.
         - ``by_role``, ``by_city``, ``by_owner``: In each of those three, the smallest groups that
-          have so many validators.
+          have enough validators. Those with all ``leaders`` can halt it and keep requests out.
         - ``goals``: The size of the coalition that each goal of an attack needs.
         - ``cities_needed``: The number of cities over which the validators must spread to survive
           losing any one city; null if no number is enough.
         - ``downtime``: The yearly downtime; null without ``[reliability]``.
+        - ``leaders``: The ids of the members that may lead, in the order of their turns.
         """
         members, bound = self.sets[name], self.fault_bound
-        owners = [owner_of(it) for it in members] if named_owners(members) else []
+        ids, n = [member.id for member in members], len(members)
+        leaders = leaders_among(self._scenario, ids)
 
-        def coalitions(needed: int) -> dict[str, object]:
-            return {
-                "validators": needed,
-                "by_role": smallest((it.role for it in members), needed),
-                "by_city": smallest((it.city for it in members), needed),
-                "by_owner": smallest(owners, needed),
-            }
+        def coalitions(needed: int, sufficient: Sequence[str] = ()) -> dict[str, object]:
+            """The groups that have ``needed`` validators, or all of the ``sufficient`` ones."""
+            few = [each for each in members if each.id in sufficient and len(sufficient) < needed]
+            described: dict[str, object] = {"validators": len(few) or needed}
+            for kind, group_of in GROUPINGS.items():
+                groups = smallest(map(group_of, members), needed, list(map(group_of, few)))
+                described[f"by_{kind}"] = groups if kind != "owner" or named_owners(members) else ()
+            return described
 
-        n = len(members)
+        goals = thresholds_for(self._scenario, ids, ids)
         return {
             "validators": members,
             "quorum": quorum_size(n, bound),
             "max_byzantine": max_byzantine(n, bound),
-            "halt": coalitions(to_halt(n, bound)),
+            "halt": coalitions(to_halt(n, bound), leaders),
             "fork": coalitions(to_fork(n, bound)),
             "downtime": self.downtime.get(name),
             "fault_model": self.fault_model,
             "max_faulty": max_faulty(n, bound),
-            "cities_needed": cities_needed(n, bound),
-            "hold_lead": coalitions(to_hold_lead(self._scenario, n)),
-            "goals": {goal.value: needed for goal, needed in thresholds(self._scenario, n).items()},
+            "cities_needed": cities_needed(n, bound) if len(leaders) > 1 else None,
+            "hold_lead": coalitions(to_hold_lead(self._scenario, n), leaders),
+            "goals": {goal.value: needed for goal, needed in goals.items()},
+            "leaders": leaders,
         }
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:

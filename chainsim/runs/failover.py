@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.figures.downtime.leaderless import leaderless_hours
 from chainsim.results.figures.downtime.leaders import LeaderFailure, leader_failures
 from chainsim.results.figures.downtime.model import units_of
 from chainsim.results.figures.downtime.yearly import (
@@ -25,7 +26,7 @@ from chainsim.results.figures.downtime.yearly import (
     standbys_of,
     within_hours,
 )
-from chainsim.results.figures.validators.coalitions import to_halt
+from chainsim.results.figures.validators.coalitions import leaders_among, to_halt
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
@@ -72,7 +73,8 @@ def yearly_downtime(
     protocol = declaration_of(scenario.consensus.protocol)
     rotating, bound = protocol.rounds, configured_bound(scenario)
     halt, elected = to_halt(len(ids), bound), _is_elected(scenario)
-    failures = leader_failures(ids, units, halt, rotating=rotating, elected=elected)
+    leaders = leaders_among(scenario, ids)
+    failures = leader_failures(leaders, units, halt, rotating=rotating, elected=elected)
     gaps, problem = _gaps(scenario, members, failures)
     failovers = [
         Failover(
@@ -87,14 +89,24 @@ def yearly_downtime(
     ]
     standbys = standbys_of(members)
     quorum = no_quorum(ids, units, scenario.seed, bound, standbys)
+    no_leader = leaderless_hours(ids, leaders, units, halt, standbys)
     rules = conduct(scenario)
     climbs = not rules.joins_early
     if climbs and rules.max_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
     if not climbs and not rules.resends:
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
+    if climbs and no_leader:
+        problem = problem or "the wait for a round after the return of a leader is left out"
     whole = downtime(
-        units, quorum, failovers, problem, rotating=rotating, climbs=climbs, standbys=standbys
+        units,
+        quorum,
+        failovers,
+        problem,
+        rotating=rotating,
+        climbs=climbs,
+        standbys=standbys,
+        no_leader_hours=no_leader,
     )
     whole = replace(whole, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
     if (hours := hours_of(scenario)) is None:
@@ -169,10 +181,14 @@ def probe_scenario(
         timeout_us = max(settings.request_timeout, settings.view_change_timeout)
         start_us, victims = start_us + FIRST_ELECTION * timeout_us, ("primary",)
     stop_us = start_us + REQUESTS * interval_us
-    # The first request is decided before the crash. Rotate the set so that the failing leader is
-    # responsible for the second one.
-    first = [member.id for member in members].index(failure.leader)
-    first -= declaration_of(settings.protocol).rounds
+    # The first request is decided before the crash. Rotate the leaders so that the failing one is
+    # responsible for the second request.
+    leaders = leaders_among(scenario, (member.id for member in members))
+    first = leaders.index(failure.leader) - declaration_of(settings.protocol).rounds
+    if settings.leaders:
+        settings = replace(settings, leaders=(*leaders[first:], *leaders[:first]))
+    else:
+        members = (*members[first:], *members[:first])
     crash_us = start_us + interval_us
     city = next(member.city for member in members if member.id not in failure.unit.validators)
     accounts = tuple(
@@ -189,7 +205,7 @@ def probe_scenario(
         disk=scenario.disk,
         # The yearly figures are those of the network, and not of any entry node.
         clients=scenario.clients and replace(scenario.clients, via=None),
-        validators=tuple(replace(it, standby=None) for it in (*members[first:], *members[:first])),
+        validators=tuple(replace(member, standby=None) for member in members),
         genesis=GenesisSpec(
             include="none",
             parties=(PartySpec(id=CLIENT, role="dealer", city=city),),

@@ -39,6 +39,8 @@ def downtime_view(downtime: Downtime) -> RenderableType:
     table.add_row("downtime per year", total, available)
     for row in _quorum_rows(downtime.no_quorum):
         table.add_row(*row)
+    if hours := downtime.no_leader_hours_per_year:
+        table.add_row("  no leader", length(hours), "a quorum is up, but none of it may lead")
     if hours := downtime.recovery_hours_per_year:
         table.add_row("  recovery", length(hours), "estimate; until round timers meet again")
     for row in _failover_rows(downtime):
@@ -93,7 +95,7 @@ def _failover_rows(downtime: Downtime) -> Iterator[tuple[str, str, str]]:
         yield "  failover", "unknown", problem
         return
     if not downtime.failovers:
-        yield "  failover", length(0), "no leader failure that leaves a quorum is expected"
+        yield "  failover", length(0), "no failure is expected after which another could lead"
         return
     yield "  failover", ("over " if problem else "") + length(hours), problem or "simulated"
     for each in downtime.failovers:

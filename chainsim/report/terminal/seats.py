@@ -12,14 +12,17 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.figures.validators.coalitions import (
+    GROUPINGS,
     Coalition,
     cities_needed,
+    leaders_among,
     smallest,
     to_fork,
     to_halt,
     to_hold_lead,
 )
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
+from scenarios.market.committee import listed_leaders
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.owners import named_owners
 from scenarios.schema import Scenario, Validator, configured_bound
@@ -44,6 +47,8 @@ def committee_view(
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
+    for row in _leader_rows(scenario, members):
+        table.add_row(*row)
     harms = {"halt: silence of": to_halt(n, bound)}
     lead = to_hold_lead(scenario, n)
     is_race = lead < to_halt(n, bound) and not only_crashes
@@ -83,6 +88,27 @@ def committee_view(
         Text(f"{change}: {facts}" if change else facts),
         Padding(Group(*parts), (0, 0, 0, 2)),
     )
+
+
+def _leader_rows(
+    scenario: Scenario, members: Sequence[Validator]
+) -> Iterator[tuple[str, str, str]]:
+    """Who may lead under ``consensus.leaders``, and their groups if they are fewer than it takes to
+    halt the network otherwise."""
+    listed = listed_leaders(scenario)
+    if not listed:
+        return
+    ids = leaders_among(scenario, (member.id for member in members))
+    if ids[0] not in listed:
+        yield "may lead", "", "all, since no listed leader is in this set"
+        return
+    yield "may lead", "", ", ".join(ids)
+    if len(ids) < to_halt(len(members), configured_bound(scenario)):
+        yield f"halt: silence of {len(ids)}", "", "all that may lead; they can also censor"
+        for kind, group_of in GROUPINGS.items():
+            if kind != "owner" or named_owners(members):
+                groups = {group_of(member) for member in members if member.id in ids}
+                yield "", f"by {kind}", " + ".join(sorted(groups))
 
 
 def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from chainsim.results.figures.downtime.yearly import Contributor
 from chainsim.support.text.quantities import plural
+
+NO_LEADER: Final = "all validators that may lead"
+"""The cause of the downtime in which a quorum is up."""
 
 
 def cause(contributor: Contributor) -> str:

@@ -1,8 +1,8 @@
-"""The expected number of leader failures per year that leave a quorum.
+"""The expected number of leader failures per year that leave a quorum and another leader.
 
-Leaders are assumed to follow each other in the order of the validator set. A shared failure can
-take down several in a row, and each of them costs a time-out, so failures are grouped by that
-number. Failures are taken one at a time.
+Leaders are assumed to follow each other in the order of the validator set, or of
+``consensus.leaders``. A shared failure can take down several in a row, and each of them costs a
+time-out, so failures are grouped by that number. Failures are taken one at a time.
 
 Only the most frequent failure of each group is simulated (``chainsim/runs/failover.py``). A gap
 that is still open at the limit of messages is shown as ``over …``, and can be far longer.
@@ -33,13 +33,13 @@ def leader_failures(
 ) -> list[LeaderFailure]:
     """Group leader failures by how many successive leaders they take down, fewest first. If leaders
     are ``rotating`` with every block, each failure reaches a leader. If they are ``elected``, only
-    a running validator can be the successor."""
+    a running validator can be the successor. ``ids`` are the validators that may lead."""
     shares = _leading_shares(ids, units)
     position = {id_: index for index, id_ in enumerate(ids)}
     classes: dict[int, list[tuple[float, Unit, str]]] = {}
     for unit in units:
-        failed = {position[id_] for id_ in unit.validators}
-        if not 0 < len(failed) < halt:
+        failed = {position[id_] for id_ in unit.validators if id_ in position}
+        if len(unit.validators) >= halt or not 0 < len(failed) < len(ids):
             continue
         runs = {
             ids[first]: next(k for k in range(len(ids)) if (first + k) % len(ids) not in failed)
@@ -65,7 +65,8 @@ def _leading_shares(ids: Sequence[str], units: Sequence[Unit]) -> dict[str, floa
     rates: dict[str, float] = dict.fromkeys(ids, 0.0)
     for unit in units:
         for id_ in unit.validators:
-            rates[id_] += 1 / unit.mtbf_us
+            if id_ in rates:
+                rates[id_] += 1 / unit.mtbf_us
     if not all(rates.values()):
         return {}
     cycle = sum(1 / rate for rate in rates.values())

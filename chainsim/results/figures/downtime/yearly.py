@@ -111,7 +111,7 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     """The expected downtime of a validator set in a year of 365 days."""
 
     hours_per_year: float
-    """The time without a quorum plus the recovery and the measured failover time."""
+    """The time without a quorum or a leader, plus the recovery and the measured failover time."""
     availability: float
     """The share of time without downtime."""
     no_quorum: NoQuorum
@@ -125,7 +125,7 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     degraded_hours_per_year: float
     """The time with a quorum but with at least one validator down. It is not downtime."""
     rotating_leader: bool
-    """Whether every validator leads in turn, so that gaps recur during the degraded time."""
+    """Whether the lead moves with every block, so that gaps recur during the degraded time."""
     units: tuple[Unit, ...]
     """Every validator, city and owner that can fail, with its ``kind``, ``name``, ``mtbf_us``,
     ``mttr_us`` and ``validators``."""
@@ -139,6 +139,8 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     entry_nodes: tuple[EntryDowntime, ...] | msgspec.UnsetType = msgspec.UNSET
     """Only with ``via``: the further downtime of parties that send through entry nodes, the longest
     first."""
+    no_leader_hours_per_year: float = 0.0
+    """The time in which a quorum is up, but no validator of ``consensus.leaders``."""
 
 
 def no_quorum(
@@ -222,15 +224,17 @@ def downtime(
     rotating: bool,
     climbs: bool = False,
     standbys: Mapping[str, Standby] = {},
+    no_leader_hours: float = 0.0,
 ) -> Downtime:
-    """The expected yearly downtime: time without a quorum plus time spent replacing leaders.
+    """The expected yearly downtime: time without a quorum or a leader, and in failovers.
 
     ``climbs`` adds recovery time, for validators that must time out through missed rounds.
     """
     recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
     measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
     unknown = any(each.gap_us is None for each in failovers)
-    hours = min(YEAR_HOURS, quorum.hours_per_year + recovery + measured)
+    stopped = quorum.hours_per_year + no_leader_hours
+    hours = min(YEAR_HOURS, stopped + recovery + measured)
     all_up = 0.0
     for case in cases(units, standbys):
         all_up += case.probability.real * prod(1 - outage.down.real for outage in case.outages)
@@ -242,11 +246,12 @@ def downtime(
         failover_hours_per_year=None if unknown else measured,
         failovers=tuple(failovers),
         failover_problem=problem,
-        degraded_hours_per_year=max(0.0, (1 - all_up) * YEAR_HOURS - quorum.hours_per_year),
+        degraded_hours_per_year=max(0.0, (1 - all_up) * YEAR_HOURS - stopped),
         rotating_leader=rotating,
         units=tuple(units),
         assumptions=(*assumptions, STANDBY_ASSUMPTIONS) if standbys else assumptions,
         recovery_hours_per_year=recovery,
+        no_leader_hours_per_year=no_leader_hours,
     )
 
 
@@ -259,7 +264,7 @@ def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) ->
         values = {name: getattr(item, name) for name in names}
         return replace(item, **{k: v and v * counted / YEAR_HOURS for k, v in values.items()})
 
-    parts = ("", "failover_", "degraded_", "recovery_", "counted_")
+    parts = ("", "failover_", "degraded_", "recovery_", "counted_", "no_leader_")
     note = (
         f"Only opening hours count: {text} on {days} business days, {counted:,.0f} h a year. "
         "Failures and repairs are equally likely at all times."
@@ -280,7 +285,7 @@ def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) ->
 def _assumptions(units: Sequence[Unit], *, rotating: bool, climbs: bool) -> tuple[str, ...]:
     absent = [kind for kind in ("validator", "city", "owner") if all(u.kind != kind for u in units)]
     leaders = (
-        "Every validator leads in turn, so each failure that leaves a quorum counts as one "
+        "The leaders take turns, so each failure of one that leaves a quorum counts as one "
         "failover. The gaps at its later turns are not in the total."
         if rotating
         else "A leader stays until it fails."
@@ -297,7 +302,7 @@ def _assumptions(units: Sequence[Unit], *, rotating: bool, climbs: bool) -> tupl
             "unless operators restart all validators. Not counted: further rounds whose proposer "
             "is still down; partitions, overload, Byzantine and scripted faults."
             if climbs
-            else "Not counted: recovery after a quorum returns, which can be long if time-outs "
-            "have doubled meanwhile; partitions, overload, Byzantine and scripted faults."
+            else "Not counted: recovery after a quorum returns (or a leader), which can be long if "
+            "time-outs have doubled meanwhile; partitions, overload, Byzantine and scripted faults."
         ),
     )

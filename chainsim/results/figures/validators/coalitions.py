@@ -6,17 +6,22 @@ tolerated, one Byzantine leader is enough for a fork, because followers believe 
 
 A coalition of ``f + 1`` can also take the lead: its members call for the next view that one of them
 leads, and honest validators must join, since they take one of the callers to be honest.
+
+Under ``consensus.leaders``, it also matters which seats a coalition has. With those of all leaders,
+it decides alone what is proposed. With none of them, it can only withhold votes and depose leaders.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from enum import Enum
 from itertools import combinations
+from operator import attrgetter
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.support.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
@@ -32,6 +37,11 @@ from scenarios.tables.table import ROLES
 
 MAX_GROUPS: Final = 4
 """Larger coalitions aren't listed: there would be thousands among many cities."""
+GROUPINGS: Final[dict[str, Callable[[Validator], str]]] = {
+    "role": attrgetter("role"),
+    "city": attrgetter("city"),
+    "owner": owner_of,
+}
 ANALYSED: Final = ("pbft", "qbft")
 """The protocols whose behaviour with more than f Byzantine validators is known."""
 
@@ -61,6 +71,17 @@ class Goal(Enum):
     """Make honest nodes accept the effect of a transaction that its party never signed."""
 
 
+KEEPING_OUT: Final = (
+    Goal.HALT_BY_SILENCE,
+    Goal.HALT,
+    Goal.VETO,
+    Goal.DELAY,
+    Goal.SURVIVE_VOTE,
+    Goal.SURVIVE_REVOCATION,
+)
+"""The goals that a coalition reaches if no leader proposes a certain request."""
+
+
 class Prospect(Enum):
     """Whether a coalition reaches a goal, if no other validator fails."""
 
@@ -79,6 +100,11 @@ class Threshold(msgspec.Struct, frozen=True):
     """The fewest members with which the goal is certain."""
     max_members: int | None = None
     """The largest coalition that leaves the honest validators at which the goal aims, if any."""
+
+    def at_most(self, members: int) -> Threshold:
+        """The threshold if ``members`` validators have another, certain way to the goal."""
+        possible = min(self.possible or members, members)
+        return replace(self, possible=possible, certain=min(self.certain or members, members))
 
     def prospect(self, members: int) -> Prospect:
         """Whether a coalition of ``members`` validators reaches the goal."""
@@ -106,6 +132,8 @@ class Share(msgspec.Struct, frozen=True):
     n: int
     counts: Counter[str]
     needed: int
+    of_leaders: bool = False
+    """Whether only the validators that may lead are counted, all of which are needed."""
 
     @property
     def have(self) -> int:
@@ -136,6 +164,12 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
         )
 
 
+def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
+    """Those of the validators ``ids`` that may lead on the scenario's chain, in their order of
+    turns."""
+    return keyless_committee(scenario).keyless_successor(0, ids).leaders
+
+
 def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of silent validators that halts a network of ``n``."""
     return n - quorum_size(n, fault_model) + 1
@@ -161,8 +195,8 @@ def to_hold_lead(scenario: Scenario, n: int) -> int:
 
 
 def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
-    """The threshold of each goal among ``n`` validators with the scenario's settings. That of a
-    faked payment holds only for clients without entry nodes.
+    """The threshold of each goal among ``n`` validators with the scenario's settings, if all
+    may lead. That of a faked payment holds only for clients without entry nodes.
 
     With two of six, the honest validators are still a quorum, so the coalition must depose each
     honest leader before that leader commits a block.
@@ -210,6 +244,24 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     return needed
 
 
+def thresholds_for(
+    scenario: Scenario, ids: Sequence[str], members: Collection[str]
+) -> dict[Goal, Threshold]:
+    """The thresholds among the validators ``ids``, for a coalition that is drawn from ``members``.
+    They differ from ``thresholds`` if it has all of the leaders, or none."""
+    needed = thresholds(scenario, len(ids))
+    leaders = set(leaders_among(scenario, ids))
+    if leaders.isdisjoint(members):
+        # To delay a request, they must depose honest leaders or deny them a quorum, as for a veto.
+        needed[Goal.DELAY] = needed[Goal.VETO]
+        # They may still hide a prepared block from the next leader, but can't propose its rival.
+        needed[Goal.SPEND_TWICE] = replace(needed[Goal.SPEND_TWICE], certain=None)
+    elif leaders.issubset(members):
+        for goal in KEEPING_OUT:
+            needed[goal] = needed[goal].at_most(len(leaders))
+    return needed
+
+
 def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
     """The fewest cities in which ``n`` validators keep a quorum after the loss of any one city;
     None if the quorum needs every validator."""
@@ -217,10 +269,13 @@ def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
     return -(-n // spare) if spare else None
 
 
-def smallest(groups: Iterable[str], needed: int) -> tuple[Coalition, ...]:
+def smallest(
+    groups: Iterable[str], needed: int, leading: Collection[str] = ()
+) -> tuple[Coalition, ...]:
     """The sets of groups (such as cities) that control ``needed`` validators with none to spare.
 
     ``groups`` names each validator's group. Sorted by number of groups, then of validators.
+    ``leading`` has the groups of all leaders, if those suffice too.
     """
     counts = Counter(groups)
     found: list[Coalition] = []
@@ -231,6 +286,11 @@ def smallest(groups: Iterable[str], needed: int) -> tuple[Coalition, ...]:
             members = sum(counts[group] for group in chosen)
             if needed <= members < needed + min(counts[group] for group in chosen):
                 found.append(Coalition(chosen, members))
+    sufficient = set(leading)
+    if sufficient and not any(sufficient.issuperset(each.groups) for each in found):
+        found = [each for each in found if not sufficient.issubset(each.groups)]
+        members = sum(counts[group] for group in sufficient)
+        found.append(Coalition(tuple(sorted(sufficient)), members))
     return tuple(sorted(found, key=lambda c: (len(c.groups), c.members, c.groups)))
 
 
@@ -239,9 +299,12 @@ def closest(
     group: Group,
     committees: Iterable[Committee],
     needed: Callable[[int, Bound], int],
+    *,
+    leaders_suffice: bool = False,
 ) -> Share:
     """Count the validators of a role, or per city or owner (``group``), in the epoch in which they
-    come closest to ``needed``, the threshold for halting or forking the network."""
+    come closest to ``needed``, the threshold for halting or forking the network. If
+    ``leaders_suffice``, a group that has all leaders reaches it with those alone."""
     nodes = {node.id: node for node in all_ledger_nodes(scenario)}
 
     def counts(ids: Iterable[str]) -> Counter[str]:
@@ -253,9 +316,13 @@ def closest(
             return Counter(map(owner_of, members))
         return Counter(it.city or f"{it.id} (no city)" for it in members)
 
-    shares = (
-        Share(it.epoch, it.n, counts(it.ids), needed(it.n, it.fault_bound)) for it in committees
-    )
+    shares = []
+    for committee in committees:
+        epoch, n, leaders = committee.epoch, committee.n, committee.leaders
+        shares.append(Share(epoch, n, counts(committee.ids), needed(n, committee.fault_bound)))
+        leading = Share(epoch, n, counts(leaders), len(leaders), of_leaders=True)
+        if leaders_suffice and leading.spare == 0:
+            shares.append(leading)
     return min(shares, key=lambda share: (share.spare, share.epoch))
 
 

@@ -12,7 +12,7 @@ from chainsim.results.figures.downtime.model import YEAR_HOURS
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.figures.validators.coalitions import closest, to_fork, to_halt, to_hold_lead
 from chainsim.results.values.summary import ExpectationLine, Shown
-from chainsim.results.wording.downtime import cause, length
+from chainsim.results.wording.downtime import NO_LEADER, cause, length
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import plural
 from consensus.types import Committee
@@ -29,7 +29,7 @@ def alone(
     scenario: Scenario, harm: Literal["halt", "fork"], group: Group, committees: Sequence[Committee]
 ) -> ExpectationLine:
     """Check that no single role, city or owner can halt or fork the network (``harm``) alone."""
-    share = closest(scenario, group, committees, NEEDED[harm])
+    share = closest(scenario, group, committees, NEEDED[harm], leaders_suffice=harm == "halt")
     wanted, got = f"fewer than {plural(share.needed, 'validator')}", str(share.have)
     if len(committees) > 1:
         wanted += f" (of {share.n} in epoch {share.epoch}, the closest)"
@@ -38,6 +38,8 @@ def alone(
         named = [it for it in ranked if it[1] >= share.needed] or ranked[:1]
         word = "in" if group == "city" else "of"
         got = ", ".join(f"{count} {word} {name}" for name, count in named)
+    if share.of_leaders:
+        got += "; no other validator may lead"
     if harm == "fork" and share.spare <= 0 and committees[0].fault_model == "crash":
         got += "; the protocol tolerates only crashes, so any one validator can fork it"
     name = f"{harm}_alone_never {group}"
@@ -76,6 +78,7 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
     error += error * downtime.recovery_hours_per_year / (quorum.hours_per_year or 1)
     got = length(hours) + (f" ± {length(error)}" if error else "")
     parts = [(it.hours_per_year, cause(it)) for it in quorum.contributors]
+    parts.append((downtime.no_leader_hours_per_year, NO_LEADER))
     parts.append((downtime.failover_hours_per_year or 0, "failovers"))
     parts.append((downtime.recovery_hours_per_year, "recovery after the quorum returns"))
     largest, name = max(parts)
