@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, wait
 from hashlib import sha256
 from pathlib import Path
@@ -13,12 +13,20 @@ from msgspec.structs import replace
 from chainsim import __version__
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.drawing.templates import environment
+from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
-from chainsim.studies.attack.findings import findings_of
+from chainsim.studies.attack.findings import findings_of, leaders_without_members
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import AttackPlan, Planner, untried
-from chainsim.studies.attack.values import Aim, GoalResult, Untried
+from chainsim.studies.attack.values import (
+    Aim,
+    Answer,
+    Demonstration,
+    GoalResult,
+    LeaderRemedy,
+    Untried,
+)
 from chainsim.studies.attack.wording import AttackWording
 from chainsim.studies.stress.runs import Progress
 from chainsim.support import stopping
@@ -38,7 +46,10 @@ PARTIAL_PAGE: Final = "attack-interrupted.html"
 class AttackJob:
     """A prepared test. Raises ``Refused`` for a scenario or members that don't allow one."""
 
-    def __init__(self, scenario: Scenario, who: Sequence[str], out: Path) -> None:
+    def __init__(
+        self, scenario: Scenario, who: Sequence[str], out: Path, reload: Callable[[str], Scenario]
+    ) -> None:
+        """``reload`` loads the user's input with one more ``--set``, or raises ``Refused``."""
         if not has_assets(scenario):
             raise Refused(
                 f'{scenario.name} has no assets to attack; "chainsim new" writes a market'
@@ -50,6 +61,8 @@ class AttackJob:
             )
         self.market: Final = AttackedMarket(scenario, who)
         self._planner: Final = Planner(self.market)
+        self._reload: Final = reload
+        self._leader_remedy: LeaderRemedy | None = None
         question = " ".join((brief_toml(scenario), *sorted(self.market.members.nodes)))
         digest = sha256(question.encode()).hexdigest()
         self.folder: Final = out / f"{scenario.name}-attack-{digest[:8]}"
@@ -84,19 +97,16 @@ class AttackJob:
                 self.rows[aim] = plan
         progress(0, len(plans))
         for done, (row, text) in enumerate(self._demonstrate(plans, jobs, on_fallback), 1):
-            file = self.folder / f"{row.goal}.toml"
-            write_or_refuse(file, text)
-            assert row.demonstration is not None
-            saved = replace(row.demonstration, file=file.as_posix())
+            saved = self._saved(row, text, f"{row.goal}.toml")
             self.rows[row.goal] = self._planner.with_powers(replace(row, demonstration=saved))
             progress(done, len(plans))
+        self._leader_remedy = self._try_other_leaders()
         self._is_complete = True
 
     def _demonstrate(
         self, plans: list[AttackPlan], jobs: int, on_fallback: OnFallback
     ) -> Iterator[tuple[GoalResult, str]]:
-        market = self.market
-        conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
+        conditions = _conditions(self.market)
         with workers(min(jobs, len(plans)) or 1, on_fallback=on_fallback) as (executor, count):
             if count == 1:
                 for plan in plans:
@@ -109,9 +119,46 @@ class AttackJob:
                 finished, pending = wait(pending, stopping.POLL_S, FIRST_COMPLETED)
                 yield from (future.result() for future in finished)
 
+    def _saved(self, row: GoalResult, text: str, name: str) -> Demonstration:
+        """Write the scenario file of a goal's demonstration, and return it with that path."""
+        file = self.folder / name
+        write_or_refuse(file, text)
+        assert row.demonstration is not None
+        return replace(row.demonstration, file=file.as_posix())
+
+    def _try_other_leaders(self) -> LeaderRemedy | None:
+        """Attack the open goals again, under a list of leaders that leaves the members out."""
+        leaders = leaders_without_members(self.market)
+        if not leaders:
+            return None
+        setting = f"consensus.leaders={','.join(leaders)}"
+        try:
+            # Only the user's own input tells whether it takes a list; the Besu preset doesn't.
+            market = AttackedMarket(self._reload(setting), sorted(self.market.members.nodes))
+        except Refused:
+            return None
+        planner, failures = Planner(market), {}
+        for aim in Aim:
+            is_ruled_out = planner.by_seats(aim).prospect is Prospect.IMPOSSIBLE
+            if not (self.rows[aim].is_open and is_ruled_out):
+                continue
+            plan = planner.plan(aim)
+            if isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE:
+                row, text = demonstrate(plan, _conditions(market))
+                if row.answer is Answer.NO:
+                    failures[aim] = self._saved(row, text, f"{aim}-with-other-leaders.toml")
+        if not failures:
+            return None
+        return LeaderRemedy(
+            leaders=leaders,
+            setting=setting,
+            prevents=tuple(failures),
+            demonstrations=tuple(failures.values()),
+        )
+
     def save(self) -> AttackWording:
         """Write the sheet on the results so far, and return its findings and sentences."""
-        findings = findings_of(self.market, list(self.rows.values()))
+        findings = findings_of(self.market, list(self.rows.values()), self._leader_remedy)
         wording = AttackWording(findings, self.market.scenario)
         templates = environment("chainsim.studies.attack", "chainsim.studies.stress.page")
         named = AttackWording(findings, self.market.scenario, self.market.names)
@@ -125,6 +172,10 @@ class AttackJob:
         return wording
 
 
+def _conditions(market: AttackedMarket) -> Conditions:
+    return Conditions(market.base, market.members, market.watch_us, market.reaction_us)
+
+
 class AttackTest(GivesHints):
     """The result of ``attack``: what a coalition of validators can do, and the remedy."""
 
@@ -136,7 +187,7 @@ class AttackTest(GivesHints):
         self.page: Final = folder / PAGE
         """The path of the HTML sheet; the demonstrations are beside it."""
         sentences = (wording.title(), wording.verdict(), *wording.alarms(), *wording.remedy())
-        self.verdict: Final = " ".join(sentences)
+        self.verdict: Final = " ".join((*sentences, wording.leader_option())).rstrip()
         """The result and the remedy, in a few sentences."""
         self.notes: Final = (
             *wording.remarks(),
@@ -148,12 +199,14 @@ class AttackTest(GivesHints):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The code of ``--strict``: 1 if a goal is possible that fewer seats would prevent, and 70
-        if a run reached an impossible one."""
+        """The code of ``--strict``: 1 if a goal is possible that fewer seats would prevent, or if
+        the coalition holds all listed leaders; 70 if a run reached an impossible goal."""
         if any(row.is_contradiction for row in self.findings.goals):
             return ExitCode.INTERNAL
         remedy = self.findings.remedy
-        return ExitCode.EXPECTATION if remedy is None or remedy.add_validators else ExitCode.OK
+        if remedy is None or remedy.add_validators or self.findings.holds_all_leaders:
+            return ExitCode.EXPECTATION
+        return ExitCode.OK
 
     def __repr__(self) -> str:
         return self.verdict

@@ -146,14 +146,21 @@ def attack(
 
     Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
     ``needs``, ``answer``, ``means`` and a ``demonstration``. ``findings.evidence`` has the
-    transactions that showed each power of the members' keys.
+    transactions that showed each power of the members' keys. ``findings.leader_remedy`` has the
+    ``setting`` of ``consensus.leaders`` that ``prevents`` some goals, if one did so in a run.
 
     chainsim/studies/attack/values.py declares all these fields.
     On the command line, Ctrl-C keeps the finished answers.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
-    job = AttackJob(load(scenario, settings), members, Path(out))
+    changes = overrides(settings)
+    job = AttackJob(
+        load(scenario, changes),
+        members,
+        Path(out),
+        lambda more: loading.load(scenario, (*changes, more)),
+    )
     if warning := job.long_run_warning():
         warn_of([warning])
     job.run(jobs)

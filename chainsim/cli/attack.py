@@ -28,7 +28,9 @@ if TYPE_CHECKING:
 @options.jobs_per_core("Worker processes.")
 @options.as_json
 @click.option(
-    "--strict", is_flag=True, help="Fail if a goal is possible that fewer seats would prevent."
+    "--strict",
+    is_flag=True,
+    help="Fail if a goal is possible that fewer seats would prevent, or WHO are all leaders.",
 )
 def command(
     scenario: str,
@@ -44,6 +46,7 @@ def command(
     WHO are ids of validators, or selectors such as role:exchange, city:dubai and owner:NAME.
     Without them, the scenario's groups are listed. Each attack is saved as a scenario file.
     """
+    from chainsim.api import loading
     from chainsim.api.attack import AttackJob, AttackTest
     from chainsim.cli.progress import until_stopped
     from chainsim.cli.sweeping import watching
@@ -55,7 +58,7 @@ def command(
         _list_groups(loaded, scenario, as_json=as_json)
         return ExitCode.OK
     options.refuse_unwritable_folder(out)
-    job = AttackJob(loaded, who, out)
+    job = AttackJob(loaded, who, out, lambda more: loading.load(scenario, (*overrides, more)))
     if warning := job.long_run_warning():
         output.note(f"warning: {scenario}: {warning}")
     on_fallback = None if jobs else output.note
@@ -122,18 +125,24 @@ def _show(wording: AttackWording, page: Path) -> None:
         Text(" ".join(("Remedy:", *wording.remedy())), style="bold"),
     )
     method = Text(" ".join((*wording.remarks(), *wording.assumptions())), style="dim")
+    settings = [Text(wording.leader_option(), "bold")] if wording.leader_option() else []
     closing = Text(f"{wording.limits()}\nThe sheet, with all assumptions, is {page}", style="dim")
     if runs := [row.demonstration for row in goals if row.demonstration]:
         file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
         closing.append(f"\nTo see an attack: {output.invocation()} run {shell.quote(file)}")
 
     def fits(*parts: Group | Text) -> bool:
-        return not console.is_terminal or len(console.render_lines(Group(*parts))) < console.height
+        lines = console.render_lines(Group(*parts, *settings))
+        return not console.is_terminal or len(lines) < console.height
 
     # The headline must stay on a small screen; the sheet has the whole text.
     if not fits(answers, closing):
         for cell in table.columns[-1].cells:
             assert isinstance(cell, Text)
             cell.no_wrap, cell.overflow = True, "ellipsis"
-    console.print(Group(answers, method) if fits(answers, method, closing) else answers)
+    console.print(answers)
+    for setting in settings:
+        console.print(setting, soft_wrap=True)  # so that it can be copied whole
+    if fits(answers, method, closing):
+        console.print(method)
     console.print(closing, soft_wrap=True)

@@ -22,6 +22,8 @@ MAX_ATTEMPTS: Final = 8
 OVERTIME: Final = 16
 """The factor by which a run is lengthened if it seems to reach an impossible goal. The attacked
 request may only be delayed, which a short run can't tell from a veto."""
+BY_PROPOSAL: Final = (Aim.SPEND_TWICE, Aim.FORGE)
+"""The goals whose attack consists of a member's own proposal."""
 
 
 class Conditions(NamedTuple):
@@ -45,8 +47,9 @@ def answer_of(prospect: Prospect, seen: Demonstration) -> Answer:
 def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, str]:
     """The result of a goal, and the text of the scenario file that shows it."""
     row, members = plan.row, conditions.members
-    count = len(members.validators)
-    # Rotating the validators gives a member the lead, as some leader change would sooner or later.
+    count = len(members.leaders)
+    # Rotating the leaders gives a member the lead, as some leader change would sooner or later.
+    # If no member may lead, it only varies the honest leader that they are up against.
     untried = [(members.first_in_line() - shift) % count for shift in range(count)]
     first = untried[0]
     text = ""
@@ -64,7 +67,7 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
         if row.answer is not Answer.NOT_SHOWN or run.is_cut_short or not untried:
             break
         # Where the lead moves with every block, put the member in the place of this run's leader.
-        first = (first + members.first_in_line() - members.validators.index(run.leader)) % count
+        first = (first + members.first_in_line() - members.leaders.index(run.leader)) % count
         if first not in untried:
             first = untried[0]
     return row, text
@@ -85,14 +88,18 @@ def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str,
 
 
 def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
-    """The market with the members' fault, and with the validator at ``first`` as first leader."""
+    """The market with the members' fault, and with the leader at ``first`` in the first turn."""
     base, members, request = conditions.base, conditions.members, plan.steps[0]
     scenario = replace(
         base,
         name=plan.row.goal.value,
         title=f"An attack on {base.name}, without its later business and settlements",
-        validators=base.validators[first:] + base.validators[:first],
     )
+    if members.has_leader_list:
+        leaders = members.leaders[first:] + members.leaders[:first]
+        scenario = replace(scenario, consensus=replace(base.consensus, leaders=leaders))
+    else:
+        scenario = replace(scenario, validators=base.validators[first:] + base.validators[:first])
     begins_us = max(0, request.at - SECOND_US)
     if plan.switched_off:
         return replace(scenario, faults=(Crash(nodes=plan.switched_off, at=begins_us),))
@@ -120,11 +127,15 @@ def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenar
 
 def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
     executions, at_us = run.executions(0), plan.excerpt.at_us
-    # Up to f members can do nothing without the lead, so such a run would prove nothing.
-    needs_lead = len(members.seated) <= members.tolerated
+    # Up to f members can do nothing without the lead, so such a run would prove nothing,
+    # unless they can never get it.
+    needs_lead = members.may_lead and len(members.seated) <= members.tolerated
     attacked = any(deeds.began_as_leader or not needs_lead for deeds in run.attacks())
     if not plan.behaviour:
         attacked = bool(executions)
+    elif plan.row.goal in BY_PROPOSAL and not members.may_lead:
+        # All that the run can show is that the request passed them by.
+        attacked = bool(executions) and plan.row.prospect is Prospect.IMPOSSIBLE
     elif plan.row.goal is Aim.FORGE:  # the forgery must have reached an honest ledger
         attacked = attacked and any(receipt.code != OK for _, receipt in executions)
     end_us = run.result.virtual_time_us if run.is_cut_short else run.scenario.duration

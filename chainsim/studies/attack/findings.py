@@ -7,10 +7,21 @@ from collections.abc import Sequence
 from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect, sittings
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import serves_operator
-from chainsim.studies.attack.values import Aim, AttackFindings, GoalResult, Means, Power, SeatRemedy
+from chainsim.studies.attack.values import (
+    Aim,
+    AttackFindings,
+    GoalResult,
+    LeaderRemedy,
+    Means,
+    Power,
+    SeatRemedy,
+)
+from scenarios.market.committee import listed_leaders
 
 
-def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFindings:
+def findings_of(
+    market: AttackedMarket, goals: Sequence[GoalResult], leader_remedy: LeaderRemedy | None = None
+) -> AttackFindings:
     """The findings of a test whose goals have these results."""
     scenario, members = market.scenario, market.members
     protocol = scenario.consensus.protocol
@@ -40,7 +51,23 @@ def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFi
         evidence=tuple(market.powers.shown.values()),
         rules_version=market.genesis.rules_version,
         assumed_roles=tuple(market.assumed_roles),
+        leaders=members.leaders if members.has_leader_list else (),
+        leader_remedy=leader_remedy,
     )
+
+
+def leaders_without_members(market: AttackedMarket) -> tuple[str, ...]:
+    """A list of leaders that takes the lead from the members and their institutions. It is empty
+    if they don't have the lead, or if f faults could stop all the others."""
+    members = market.members
+    others = [id_ for id_ in members.validators if id_ not in members.owned]
+    if not members.may_lead or len(others) <= members.tolerated:
+        return ()
+    # The user's own list is a policy, so others join it only if too few of it would remain.
+    kept = [id_ for id_ in listed_leaders(market.scenario) if id_ not in members.owned]
+    if len(set(kept).intersection(others)) > members.tolerated:
+        return tuple(kept)
+    return tuple(dict.fromkeys((*kept, *others)))
 
 
 def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:

@@ -59,6 +59,7 @@ BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
 BIDS: Final = types_of("bid")
 PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
+REVOCABLE: Final = ("LICENSED", "SUSPENDED")
 ADDED_BANKS: Final = ("added-bank-a", "added-bank-b", "added-bank-c")
 ADDED_UNITS: Final = 1_000_000
 
@@ -103,6 +104,14 @@ class TargetBid(NamedTuple):
     slack_us: int
 
 
+class TargetLicence(NamedTuple):
+    """A member's licence, and a moment at which it has that state."""
+
+    excerpt: Excerpt
+    firm: str
+    state: str
+
+
 class AttackedMarket:
     """The user's scenario without its faults, and with the parties that the attacks lack."""
 
@@ -114,6 +123,11 @@ class AttackedMarket:
         self.added: Final[list[str]] = []
         self.base = replace(
             under_rules(scenario, rules_version(scenario)),
+            # The list may name a later validator, whose admission the excerpts leave out.
+            consensus=replace(
+                scenario.consensus,
+                leaders=self.members.leaders if self.members.has_leader_list else None,
+            ),
             description="",
             tags=(),
             faults=(),
@@ -126,6 +140,8 @@ class AttackedMarket:
 
         tuning = scenario.consensus
         self.block_us: Final = max(tuning.block_interval, conduct(scenario).empty_block_us or 0)
+        self.step_us: Final = 5 * SECOND_US + 2 * self.block_us
+        """A generous estimate of the time to execute a request that no member attacks."""
         self.reaction_us: Final = min(SECOND_US, tuning.request_timeout // 2)
         timeout_us = max(tuning.request_timeout, tuning.view_change_timeout) + self.block_us
         leaders = min(len(self.members.seated), self.members.tolerated, MAX_DOUBLINGS)
@@ -227,7 +243,7 @@ class AttackedMarket:
         business = (step.at_us for step in self.plan if step.type not in OPENING)
         first_us = next(business, 2 * SECOND_US)
         context = self._excerpt(first_us, first_us).context
-        quiet_us = max((step.at for step in context), default=0) + 5 * SECOND_US + 2 * self.block_us
+        quiet_us = max((step.at for step in context), default=0) + self.step_us
         return Excerpt(context, max(first_us, quiet_us))
 
     @cached_property
@@ -306,6 +322,27 @@ class AttackedMarket:
         purse = self.purses[0]
         body = FreezeOrder(party=purse.source.owner, order="demonstration")
         return TargetFreeze(self.opening, self.opening.send(authorities[0], body), purse)
+
+    def licensed_member(self) -> TargetLicence | None:
+        """A member with a licence to revoke: from the genesis, or else from a planned step."""
+        for firm in self.genesis.parties:
+            is_licensed = firm.role == "vasp" and firm.licence in REVOCABLE
+            if is_licensed and firm.id in self.members.seated:
+                return TargetLicence(self.opening, firm.id, firm.licence)
+        for step in self.plan:
+            body = decode_body(step.operation)
+            if not isinstance(body, LicenceSet):
+                continue
+            if body.state != "LICENSED" or body.party not in self.members.seated:
+                continue
+            # An excerpt has only whole verbs, and each of a verb's steps waits for the one before.
+            steps = [each for each in self.plan if step.verb and each.verb == step.verb] or [step]
+            last_us = steps[-1].at_us
+            excerpt = self._excerpt(last_us + len(steps) * self.step_us, last_us + 1)
+            granted = self.undisturbed(excerpt).ledger.get(kinds.PARTY, body.party)
+            if granted and granted.licence in REVOCABLE:
+                return TargetLicence(excerpt, granted.id, granted.licence)
+        return None
 
     @cached_property
     def rival_bids(self) -> list[Submission]:

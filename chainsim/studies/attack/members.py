@@ -9,6 +9,7 @@ from chainsim.results.figures.validators.coalitions import require_correct_quoru
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
 from scenarios.errors import did_you_mean
+from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import OWNER, group_selectors, owner_of
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.node_names import NodeNames
@@ -62,6 +63,13 @@ class Members:
         self.tolerated: Final = max_byzantine(len(self.validators), bound)
         self.quorum: Final = quorum_size(len(self.validators), bound)
         self.has_quorum: Final = len(self.seated) >= self.quorum
+        committee = keyless_committee(scenario)
+        self.leaders: Final = committee.leaders
+        """The validators that may lead, in the order of their turns."""
+        self.has_leader_list: Final = self.leaders[0] in committee.listed_leaders
+        """Whether ``consensus.leaders`` names any of these validators, and so applies."""
+        self.may_lead: Final = not self.nodes.isdisjoint(self.leaders)
+        self.holds_all_leaders: Final = self.has_leader_list and self.nodes.issuperset(self.leaders)
         self._routes: Final = entry_nodes(scenario)
         own = [node for node in ledger_nodes(scenario) if node.id in self.nodes]
         self.parties: Final = self.nodes | set(map(owner_of, own))
@@ -94,10 +102,10 @@ class Members:
         return sorted(outside, key=self.exposure, reverse=True)
 
     def first_in_line(self) -> int:
-        """The position of the member that begins the longest series of leading members."""
+        """The position among the leaders at which the longest series of members begins."""
 
         def series(start: int) -> list[bool]:
-            order = self.validators[start:] + self.validators[:start]
+            order = self.leaders[start:] + self.leaders[:start]
             return [id_ in self.nodes for id_ in order]
 
-        return max(range(len(self.validators)), key=series)
+        return max(range(len(self.leaders)), key=series)

@@ -8,13 +8,18 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.figures.validators.coalitions import ANALYSED, Goal, Prospect, thresholds
+from chainsim.results.figures.validators.coalitions import (
+    ANALYSED,
+    KEEPING_OUT,
+    Goal,
+    Prospect,
+    thresholds_for,
+)
 from chainsim.studies.attack.excerpt import Excerpt
 from chainsim.studies.attack.market import PAYING_ROLES, AttackedMarket
 from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means, Power, Subject, Untried
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
-from scenarios.values.units import SECOND_US
 from scenarios.workload.script import Step
 
 GOALS: Final = {
@@ -94,14 +99,20 @@ class Planner:
     def __init__(self, market: AttackedMarket) -> None:
         self._market: Final = market
         self._members: Final = market.members
-        self._thresholds: Final = thresholds(market.scenario, len(market.members.validators))
+        self._thresholds: Final = thresholds_for(
+            market.scenario, market.members.validators, market.members.seated
+        )
         self._is_smallest_set: Final = len(market.members.validators) <= FEWEST
 
     def by_seats(self, aim: Aim) -> GoalResult:
         """A goal's threshold and prospect for this many members, ignoring roles and entry nodes."""
         threshold = self._thresholds[GOALS[aim]]
         prospect = threshold.prospect(len(self._members.seated))
-        means = Means.DELAY if aim is Aim.DELAY_FREEZE else Means.SEATS
+        means = Means.SEATS
+        if aim is Aim.DELAY_FREEZE and self._members.may_lead:
+            means = Means.DELAY
+        elif self._members.holds_all_leaders and GOALS[aim] in KEEPING_OUT:
+            means = Means.ALL_LEADERS
         if self._is_smallest_set and aim in (Aim.SURVIVE_VOTE, Aim.SURVIVE_REVOCATION):
             means = Means.SMALLEST_SET
         return GoalResult(goal=aim, needs=threshold.possible, prospect=prospect, means=means)
@@ -161,9 +172,13 @@ class Planner:
         members = self._members
         if Power.CHOOSE_VALIDATORS in self._market.powers.shown:
             return True
-        count = len(members.validators)
-        for size in range(max(FEWEST, count - self._market.powers.removable), count):
-            needed = thresholds(self._market.scenario, size)[GOALS[aim]].possible
+        # They gain most by removing leaders: the lead passes to them, or at last to all validators.
+        targets = sorted(self._market.powers.removable, key=lambda id_: id_ not in members.leaders)
+        remaining = list(members.validators)
+        for target in targets[: max(0, len(remaining) - FEWEST)]:
+            remaining.remove(target)
+            there = thresholds_for(self._market.scenario, remaining, members.seated)
+            needed = there[GOALS[aim]].possible
             if needed is not None and len(members.seated) >= needed:
                 return True
         return False
@@ -194,15 +209,17 @@ class Planner:
 
     def _delay_freeze(self, row: GoalResult) -> AttackPlan:
         excerpt, order, purse = self._market.freeze()
-        return AttackPlan(row, purse.subject, excerpt, (order, purse.payment(excerpt)))
+        plan = AttackPlan(row, purse.subject, excerpt, (order, purse.payment(excerpt)))
+        return plan if self._members.may_lead else self._keep_out(plan)
 
     def _veto_bid(self, row: GoalResult) -> AttackPlan | GoalResult:
         target = self._market.bid()
         if target is None:
             return untried(row, Untried.FAILS_ANYWAY if self._market.rival_bids else Untried.NO_BID)
         excerpt, bid, subject, slack_us = target
-        if slack_us < self._market.delay_us:
-            row = _without_seats(row, Means.DELAY)
+        delay = self.by_seats(Aim.DELAY_FREEZE)
+        if slack_us < self._market.delay_us and delay.prospect is not Prospect.IMPOSSIBLE:
+            row = replace(row, means=delay.means, needs=delay.needs, prospect=Prospect.POSSIBLE)
         elif row.prospect is not Prospect.IMPOSSIBLE or self._members.serve(bid.from_):
             # The planned close counts on this bid, so the ledger would refuse it after a veto.
             context = tuple(step for step in excerpt.context if not _closes(step, bid))
@@ -245,20 +262,19 @@ class Planner:
         return replace(plan, behaviour="")
 
     def _survive_revocation(self, row: GoalResult) -> AttackPlan | GoalResult:
-        market, opening = self._market, self._market.opening
-        seated = (party for party in market.genesis.parties if party.id in self._members.seated)
-        firms = (party for party in seated if party.role == "vasp")
-        firm = next((firm for firm in firms if firm.licence in ("LICENSED", "SUSPENDED")), None)
-        if firm is None:
+        market = self._market
+        target = market.licensed_member()
+        if target is None:
             return untried(row, Untried.NO_LICENCE)
-        revocation = LicenceSet(party=firm.id, state="REVOKED")
-        if firm.licence == "LICENSED":
+        excerpt, firm, state = target
+        revocation = LicenceSet(party=firm, state="REVOKED")
+        if state == "LICENSED":
             # Only a suspended licence can be revoked. The members let the suspension pass.
-            suspension = opening.send(market.licensor, replace(revocation, state="SUSPENDED"))
-            later_us = opening.at_us + 5 * SECOND_US + 2 * market.block_us
-            opening = Excerpt((*opening.context, suspension), later_us)
-        order = opening.send(market.licensor, revocation)
-        return self._keep_out(AttackPlan(row, Subject(firm.id), opening, (order,)))
+            suspension = excerpt.send(market.licensor, replace(revocation, state="SUSPENDED"))
+            later_us = excerpt.at_us + market.step_us
+            excerpt = Excerpt((*excerpt.context, suspension), later_us, excerpt.verbs)
+        order = excerpt.send(market.licensor, revocation)
+        return self._keep_out(AttackPlan(row, Subject(firm), excerpt, (order,)))
 
     def _forge(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[0], self._market.opening

@@ -62,9 +62,11 @@ class Powers:
         self._enlarged: Final = _with_more_keys(Trial(self._opening))
         self.shown: Final = {each.power: each for each in map(self._try, WAYS) if each}
         """The evidence of each power whose sequence succeeded."""
-        self.removable: Final = len(revoke_licences(Trial(self._opening)))
-        """The number of other validators that the group can remove by revoking licences."""
-        self.changes_validators: Final = self.removable > 0 or Power.CHOOSE_VALIDATORS in self.shown
+        self.removable: Final = tuple(revoke_licences(Trial(self._opening)))
+        """The other validators that the group can remove by revoking licences."""
+        self.changes_validators: Final = (
+            bool(self.removable) or Power.CHOOSE_VALIDATORS in self.shown
+        )
 
     def reach(self, aim: Aim) -> bool:
         """Whether one of the powers does the same harm as an attack on this goal."""

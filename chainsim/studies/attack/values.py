@@ -30,7 +30,7 @@ class Answer(StrEnum):
     YES = "yes"
     """A run reached the goal, as honest validators and clients saw it."""
     NO = "no"
-    """The group has too few seats, and the attack was made in a run and failed."""
+    """The group has too few seats, or none that may lead, and its attack failed in a run."""
     NOT_SHOWN = "not shown"
     """The runs missed a goal that is possible, or decided nothing. Treat the goal as possible."""
     NOT_EXCLUDED = "not excluded"
@@ -51,6 +51,8 @@ class Means(StrEnum):
     ROLE = "role"
     SMALLEST_SET = "smallest-set"
     """The ledger refuses to remove any of four validators."""
+    ALL_LEADERS = "all-leaders"
+    """The coalition holds every validator that ``consensus.leaders`` lets lead."""
 
 
 class Untried(StrEnum):
@@ -179,6 +181,18 @@ class SeatRemedy(msgspec.Struct, frozen=True, kw_only=True):
     """Whether ``clients.replies = "quorum"`` alone would rule out a faked payment."""
 
 
+class LeaderRemedy(msgspec.Struct, frozen=True, kw_only=True):
+    """A list of leaders without the members, under which attacks were made again and failed."""
+
+    leaders: tuple[str, ...]
+    setting: str
+    """The argument of ``--set`` that applies the list."""
+    prevents: tuple[Aim, ...]
+    """The open goals whose answer is "no" under the list."""
+    demonstrations: tuple[Demonstration, ...]
+    """The failed attack on each of those goals."""
+
+
 class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
     """All results of one attack test."""
 
@@ -210,3 +224,17 @@ class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
     """The version of the ledger's rules under which the powers were tried."""
     assumed_roles: tuple[str, ...] = ()
     """The nodes that are no parties, and were tried as parties with their nodes' roles."""
+    leaders: tuple[str, ...] = ()
+    """The validators that ``consensus.leaders`` lets lead; empty if it doesn't apply."""
+    leader_remedy: LeaderRemedy | None = None
+    """None if no list is possible, or if the one that was tried ruled out no goal."""
+
+    @property
+    def holds_all_leaders(self) -> bool:
+        """Whether a list of leaders leaves the lead to the members alone."""
+        return bool(self.leaders) and set(self.leaders) <= set(self.members)
+
+    @property
+    def may_lead(self) -> bool:
+        """Whether any member may lead."""
+        return not self.leaders or not set(self.leaders).isdisjoint(self.members)

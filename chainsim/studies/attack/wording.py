@@ -28,6 +28,7 @@ from chainsim.support.text.scales import spoken
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
+from scenarios.support import shell
 
 LABELS: Final = {
     Aim.HALT: "halt the ledger",
@@ -43,7 +44,7 @@ LABELS: Final = {
 }
 UNTRIED: Final = {
     Untried.NO_BID: "no rival bids in this scenario",
-    Untried.NO_LICENCE: "no member starts with a licence to revoke",
+    Untried.NO_LICENCE: "no member has a licence to revoke",
     Untried.OWN_LICENSOR: "they can act as the licensor",
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
@@ -114,7 +115,11 @@ class AttackWording:
         count = len(self.findings.validators)
         who = listed(members) if len(members) <= 4 else names(members)
         verb = "holds" if len(members) == 1 else "hold"
-        return f"{who} {verb} {len(members)} of {plural(count, 'seat')}."
+        share = f"{len(members)} of {plural(count, 'seat')}"
+        if leaders := self.findings.leaders:
+            held = len(set(leaders).intersection(self.findings.members))
+            share += f", and {held} of the {len(leaders)} that may lead"
+        return f"{who} {verb} {share}."
 
     def verdict(self) -> str:
         """The headline: the tolerated number of faults, the quorum, and the goals reached."""
@@ -213,6 +218,8 @@ class AttackWording:
             case Aim.EXPEL:
                 count = len(self.findings.members)
                 return f"{party} stayed: {count} of {self.findings.quorum} signatures"
+            case Aim.FORGE if not self.findings.may_lead:
+                return "they may not lead, so they proposed no forgery"
             case Aim.FORGE:
                 return f"the ledger refused a forgery in {party}'s name"
 
@@ -290,6 +297,8 @@ class AttackWording:
             yield 'Set consensus.protocol to "pbft" or "qbft", and ask again.'
             return
         share = f"{remedy.max_seats} of the {plural(len(findings.validators), 'seat')}"
+        if findings.holds_all_leaders:
+            yield "They hold all leaders, so add others to consensus.leaders."
         if remedy.add_validators:
             added = plural(remedy.add_validators, "independent validator")
             yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
@@ -307,8 +316,18 @@ class AttackWording:
             dependants = names(list(map(self._name, findings.dependants)))
             nodes = names(list(map(self._name, findings.entry_nodes)))
             yield f"Take {nodes} out of the entry nodes (via) of {dependants}."
-        roles = ", the use of their roles" if findings.powers else ""
-        yield f"No number of seats prevents a delay{roles} or a lying entry node."
+        harms = ["a delay"] if findings.may_lead else []
+        if findings.powers:
+            harms.append("the use of their roles")
+        yield f"No number of seats prevents {_any_of([*harms, 'a lying entry node'])}."
+        if findings.leader_remedy:
+            goals = _any_of([LABELS[goal] for goal in findings.leader_remedy.prevents])
+            yield f"With only others as leaders, they could no longer {goals}:"
+
+    def leader_option(self) -> str:
+        """The option that the remedy's last sentence announces; empty if no list worked."""
+        remedy = self.findings.leader_remedy
+        return f"--set {shell.quote(remedy.setting)}" if remedy else ""
 
     @property
     def _uses_own_party(self) -> bool:
@@ -328,8 +347,11 @@ class AttackWording:
                 added.append("a freeze")
             yield f"The runs add {listed([*added, 'payments', 'removals'])}."
             yield "They leave out the scenario's faults, steady load and later business."
+            lead = "No member may lead"
+            if findings.may_lead:
+                lead = "The leaders are rotated so that a member leads"
             yield (
-                "The validators are rotated so that a member leads, and the suspect pays "
+                f"{lead}, and the suspect pays "
                 f"{long_duration(findings.reaction_us)} after a member sees the freeze."
             )
         if any(row.means is Means.ENTRY_NODE for row in findings.goals):
@@ -345,6 +367,10 @@ class AttackWording:
     def limits(self) -> str:
         """The caveat that is printed with the table of answers."""
         return 'Delays are examples, and other attacks exist. "No" assumes no other fault or load.'
+
+
+def _any_of(words: list[str]) -> str:
+    return " or ".join(filter(None, (", ".join(words[:-1]), words[-1])))
 
 
 def _took(seen: Demonstration) -> str:

@@ -1,0 +1,146 @@
+"""``chainsim attack`` follows ``consensus.leaders``, and offers a list only if a run backs it."""
+
+import shlex
+
+import pytest
+
+import chainsim
+from chainsim.api import attack as job
+from chainsim.studies.attack.demonstration import Conditions, demonstrate
+from chainsim.studies.attack.findings import leaders_without_members
+from chainsim.studies.attack.market import AttackedMarket
+from chainsim.studies.attack.plans import AttackPlan, Planner
+from chainsim.studies.attack.values import Aim
+from tests.properties.random_powers import short_queue
+from tests.simulation.studies.attacked_markets import reached_in_full_run
+
+pytestmark = pytest.mark.slow
+
+SMALL = {"consensus.signatures": "fast", "validators": 5, "faults": []}
+PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+
+
+@pytest.fixture(autouse=True)
+def small_payment_queue():
+    with short_queue():
+        yield
+
+
+def small_market(who, settings):
+    return AttackedMarket(chainsim.load("explore-twins", SMALL | settings), who.split())
+
+
+def result(goal, market):
+    plan = Planner(market).plan(Aim(goal))
+    if not isinstance(plan, AttackPlan):
+        return plan
+    conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
+    return demonstrate(plan, conditions)[0]
+
+
+def firms(licence="LICENSED", **more):
+    """Six validators: a licensor, two exchanges and three that are no parties."""
+    roles = {"regulator": "licensor", "east": "exchange", "west": "exchange"}
+    parties = [
+        {"id": "regulator", "role": "licensor"},
+        {"id": "registry", "role": "registrar"},
+        {"id": "ministry", "role": "ministry"},
+        {"id": "bank", "role": "central-bank"},
+        {"id": "east", "role": "exchange", "licence": licence},
+        {"id": "west", "role": "exchange"},
+    ]
+    seats = [{"id": id_, "role": role, "city": "karachi"} for id_, role in roles.items()]
+    seats += [{"id": id_, "city": "karachi"} for id_ in "abc"]
+    genesis = {"include": "none", "currencies": ["PKR"], "parties": parties}
+    market = {"schema": 6, "name": "firms", "duration": "10m", "validators": seats}
+    return market | {"genesis": genesis, "workload": [{"kind": "days"}]} | more
+
+
+@PROTOCOLS
+def test_the_printed_list_of_leaders_leaves_one_member_no_goal(protocol, tmp_path):
+    settings = SMALL | {"consensus.protocol": protocol}
+    before = chainsim.attack("explore-twins", "v3", settings, out=tmp_path)
+    remedy = before.findings.leader_remedy
+    assert (before.answers["delay-freeze"], before.exit_code) == ("yes", 0)
+    assert (remedy.leaders, remedy.prevents) == (("v0", "v1", "v2", "v4"), ("delay-freeze",))
+    assert chainsim.load(remedy.demonstrations[0].file).consensus.leaders == remedy.leaders
+    assert remedy.setting in before.page.read_text("utf-8")
+
+    path, _, value = shlex.split(before.verdict.partition("--set ")[2])[0].partition("=")
+    after = chainsim.attack("explore-twins", "v3", settings | {path: value}, out=tmp_path)
+    assert set(after.answers.values()) == {"no", "n/a"}
+    assert after.findings.leader_remedy is None
+
+
+@PROTOCOLS
+def test_a_sole_leader_halts_and_censors_alone_and_fails_strict(protocol, tmp_path):
+    settings = SMALL | {"consensus.protocol": protocol, "consensus.leaders": ["v3"]}
+    test = chainsim.attack("explore-twins", "v3", settings, out=tmp_path)
+    reached = [row for row in test.findings.goals if row.answer == "yes"]
+    assert [row.goal for row in reached] == ["halt", "veto-freeze", "delay-freeze", "survive-vote"]
+    assert all(row.needs == 1 and reached_in_full_run(row, ("v3",)) for row in reached)
+    assert (test.exit_code, test.findings.remedy.prevents) == (1, ())
+    assert list(test.findings.leader_remedy.prevents) == [row.goal for row in reached]
+
+
+@PROTOCOLS
+def test_a_member_that_is_one_of_two_leaders_delays_but_does_not_halt(protocol):
+    market = small_market("v3", {"consensus.protocol": protocol, "consensus.leaders": "v1,v3"})
+    assert [result(goal, market).answer for goal in ("delay-freeze", "halt")] == ["yes", "no"]
+
+
+def test_a_member_that_may_not_lead_still_delays_a_freeze_as_an_entry_node():
+    market = small_market("v3", {"consensus.leaders": "v0,v1", "clients.via": ["v3", "v0"]})
+    row = result("delay-freeze", market)
+    assert (row.answer, row.means) == ("yes", "entry-node")
+
+
+@pytest.mark.parametrize(("leaders", "answer"), [("east,west", "not excluded"), ("east,a", "no")])
+def test_a_licensor_that_can_expel_all_leaders_gets_no_assurance(leaders, answer):
+    scenario = chainsim.load(firms(), {"consensus.leaders": leaders})
+    assert result("delay-freeze", AttackedMarket(scenario, ["regulator"])).answer == answer
+
+
+@pytest.mark.parametrize(
+    ("who", "listed", "expected"),
+    [
+        ("v3", "v4,v3,v1", ("v4", "v1")),
+        ("v3", "v4,v3", ("v4", "v0", "v1", "v2")),
+        ("v3", "v0,v1", ()),
+        ("v0 v1 v2 v3", "v0,v4", ()),
+    ],
+)
+def test_the_offered_list_keeps_the_users_own_and_has_more_than_f_leaders(who, listed, expected):
+    assert leaders_without_members(small_market(who, {"consensus.leaders": listed})) == expected
+
+
+def test_no_list_is_offered_if_its_run_decides_nothing(monkeypatch, tmp_path):
+    def undecided_under_a_list(plan, conditions):
+        return (
+            (plan.row, "") if conditions.base.consensus.leaders else demonstrate(plan, conditions)
+        )
+
+    monkeypatch.setattr(job, "demonstrate", undecided_under_a_list)
+    test = chainsim.attack("explore-twins", "v3", SMALL, out=tmp_path)
+    assert (test.answers["delay-freeze"], test.findings.leader_remedy) == ("yes", None)
+
+
+def test_no_list_is_offered_to_the_besu_preset_which_refuses_one(tmp_path):
+    test = chainsim.attack(
+        "explore-twins", "v3", SMALL | {"consensus.protocol": "besu"}, out=tmp_path
+    )
+    assert test.answers["delay-freeze"] != "no"
+    assert test.findings.leader_remedy is None
+
+
+@pytest.mark.parametrize(
+    ("who", "steps", "answer"),
+    [
+        ("east", [], "n/a"),
+        ("east", [{"at": "2m", "license": "east"}], "no"),
+        ("east a b", [{"license": "east"}], "yes"),
+    ],
+)
+def test_a_licence_that_a_step_grants_can_be_revoked(who, steps, answer):
+    market = AttackedMarket(chainsim.load(firms("NONE", steps=steps)), who.split())
+    assert result("survive-revocation", market).answer == answer
