@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     default="",
     help="What to take down: each party, city, validator or owner; pairs of the five most "
     "critical institutions; software (all validators); or single targets by id or name.  "
-    "[default: cities, parties and entry nodes]",
+    "[default: cities, parties, entry nodes, a sole leader]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
 @options.overrides("Override a scenario value, such as calendar.extension=1h. Repeatable.")

@@ -264,7 +264,7 @@ class Simulation(Setup):
 
     def _decided(self) -> bool:
         world, cluster = self.world, self.suite.cluster
-        needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_have_quorum()
+        needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_decide()
         if world.faults.is_pending() or (world.faults.distant and needs_repair):
             return False
         if self._message_cap.is_exceeded():

@@ -34,7 +34,7 @@ def impatient(
     def check(so_far: Progress) -> None:
         nonlocal finals, since
         progress(so_far)
-        can_decide = cluster.connectivity.may_have_quorum()
+        can_decide = cluster.connectivity.may_decide()
         if since is None or finals != cluster.requests.finals or not can_decide:
             finals = cluster.requests.finals
             since = so_far

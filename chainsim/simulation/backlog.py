@@ -15,6 +15,7 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
+from chainsim.trace.quorums import can_decide
 from consensus.events import Receive
 from consensus.messages import Message
 from nodes.validator import Validator
@@ -73,10 +74,11 @@ class Backlog:
 
 
 def _runs_quorum(network: Network) -> bool:
-    """Whether a quorum of some running validator's committee is neither down nor paused."""
+    """Whether a quorum of some running validator's committee, and a member that may lead it, are
+    neither down nor paused."""
     running = {id_: host.node for id_, host in network.hosts.items() if host.up and not host.paused}
     committees = (node.committee for node in running.values() if isinstance(node, Validator))
-    return any(len(running.keys() & each.ids) >= each.quorum for each in committees)
+    return any(can_decide(committee, running) for committee in committees)
 
 
 def _queue_of(event_id: int, message: Message) -> tuple[int, int]:

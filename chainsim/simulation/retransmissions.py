@@ -1,4 +1,4 @@
-"""Skips the clients' retransmissions while crashes leave the validators without a quorum.
+"""Skips the clients' retransmissions while crashes leave no quorum, or no validator to lead it.
 
 A busy market is never idle as a whole, because new requests keep arriving. But a retransmission has
 no effect if each validator is either down, or has the request and ignores a repetition. A client
@@ -24,6 +24,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.repetition import Repetition
+from chainsim.trace.quorums import can_decide
 from chainsim.trace.records import Skipped
 from consensus.effects import Effect
 from consensus.events import Event
@@ -71,7 +72,7 @@ class Retransmissions:
                 host.set_handler(partial(self._handle, host), forget=[RETRANSMIT])
 
     def _stalled_members(self, now_us: int) -> list[Validator] | None:
-        """The running members, if they are no quorum and ignore repeated requests; else None."""
+        """The running members, if they can't decide and ignore repeated requests; else None."""
         world, settings = self._world, self._world.settings
         if world.closed or not (self._faults.active and settings.may_estimate(now_us)):
             return None
@@ -86,7 +87,7 @@ class Retransmissions:
                 if not (isinstance(host.node, Validator) and host.node.ignores_repeats):
                     return None
                 running.append(host.node)
-        return running if len(running) < committee.quorum else None
+        return None if can_decide(committee, {node.id for node in running}) else running
 
     @staticmethod
     def _is_ignored(now_us: int, client: Client, running: list[Validator]) -> bool:

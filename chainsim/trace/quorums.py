@@ -14,9 +14,39 @@ Link = tuple[NodeId, NodeId]
 def voters(
     committee: Committee, out: Collection[NodeId], cut: frozenset[Link], *, gossip: bool
 ) -> list[NodeId]:
-    """The members that take part while those in ``out`` can't vote; none without a quorum."""
+    """The members that take part while those in ``out`` can't vote; none without a quorum, or
+    without a validator that can lead it."""
     alive = [node for node in committee.ids if node not in out]
-    return taking_part(alive, cut, committee.quorum, committee.fault_model, gossip=gossip)
+    members = taking_part(alive, cut, committee.quorum, committee.fault_model, gossip=gossip)
+    is_led = can_be_led(members, committee.leaders, alive, cut, committee.quorum, gossip=gossip)
+    return members if is_led else []
+
+
+def can_be_led(
+    members: Collection[NodeId],
+    leaders: Collection[NodeId],
+    alive: Collection[NodeId],
+    cut: Collection[Link],
+    quorum: int,
+    *,
+    gossip: bool,
+) -> bool:
+    """Whether one of the ``leaders`` can propose to a quorum of the ``members`` that take part.
+    A running leader that is heard may get blocks decided even if it hears too few votes itself."""
+    if any(leader in members for leader in leaders):
+        return True
+    if gossip:
+        cut = unbridged(frozenset(cut), alive)
+    return any(
+        leader in alive and sum((leader, member) not in cut for member in members) >= quorum
+        for leader in leaders
+    )
+
+
+def can_decide(committee: Committee, running: Container[NodeId]) -> bool:
+    """Whether the ``running`` nodes include a quorum and a leader, whatever their links do."""
+    has_leader = any(leader in running for leader in committee.leaders)
+    return has_leader and votes(committee.ids, running) >= committee.quorum
 
 
 def taking_part(

@@ -97,7 +97,8 @@ class Voting:
         self.relays: Collection[NodeId] = ()
         """All members that gossip, if some of them have diverged and so aren't voters."""
         self.working: frozenset[NodeId] = frozenset()
-        """The members that take part while all flapping links are up; empty without a quorum."""
+        """The members that take part while all flapping links are up; empty without a quorum, or
+        if no validator that may lead is able to."""
         self.revision = 0
         """Grows whenever the members, their processes or their links change."""
 
@@ -121,6 +122,12 @@ class Voting:
     def leader(self) -> NodeId:
         """The leader, in protocols that keep theirs until it fails."""
         return self._elected if self.elects else self._leader_of(self.committee, self._view)
+
+    def can_keep_out(self, censors: Collection[NodeId]) -> bool:
+        """Whether no change of the leader overcomes these ``censors``: they are more than f, or
+        all the validators that may lead and still work."""
+        leaders = self.working.intersection(self.committee.leaders)
+        return len(censors) > self.committee.f or (bool(leaders) and leaders.issubset(censors))
 
     def given_up(self) -> set[NodeId]:
         """The validators that want a later view, and don't just catch up with the current one."""
@@ -337,7 +344,7 @@ class Voting:
     def _signed_for(self) -> set[NodeId]:
         """The stopped members whose votes a leading accomplice casts with their keys."""
         leader = self._leader_of(self.committee, max(self._view, self._opened))
-        leaders = self.committee.ids if self._rounds else (leader,)
+        leaders = self.committee.leaders if self._rounds else (leader,)
         found: set[NodeId] = set()
         for index in filter(self._votes_for_all, self.hit):
             coalition = self.hit[index]

@@ -240,7 +240,7 @@ _LISTED: Final[dict[str, Metric]] = {
     ),
     "time_down": Metric(
         "duration",
-        "time without service: without a quorum, changing leader or stalled",
+        "time without service: without a quorum or a leader, changing leader or stalled",
         row="service",
         has_column=True,
         plain="was the total time without service",

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from consensus.types import quorum_size
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
+from scenarios.market.committee import keyless_committee
 from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.context import cheap_context
@@ -59,7 +60,8 @@ def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     quorum = quorum_size(len(running), configured_bound(scenario))
     for name in names:
         running.difference_update(selected(scenario, name) or ())
-    if len(running) < quorum or isinstance(fault, Partition):
+    has_leader = not running.isdisjoint(keyless_committee(scenario).leaders)
+    if len(running) < quorum or not has_leader or isinstance(fault, Partition):
         return payers
     cities = client_cities(scenario)
     return payers & {

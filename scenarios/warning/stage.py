@@ -33,6 +33,7 @@ from scenarios.warning.closed_days import closed_day_warnings
 from scenarios.warning.collateral import collateral_warnings
 from scenarios.warning.country_codes import code_warnings
 from scenarios.warning.even_load import lock_warnings
+from scenarios.warning.few_leaders import few_leaders_advice
 from scenarios.warning.idle_limits import idle_limit_warnings
 from scenarios.warning.issue_rates import rate_warnings, verb_warnings
 from scenarios.warning.market_warnings import market_warnings
@@ -206,5 +207,6 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: behaviour_warnings(valid.scenario),
     lambda valid: verb_warnings(valid.scenario),
     lambda valid: closed_day_warnings(valid.scenario, timetable_of(valid.scenario, drawn=False)),
+    _unless_stored(lambda valid: few_leaders_advice(valid.scenario)),
 )
 """The rules, in the order in which their warnings are reported."""

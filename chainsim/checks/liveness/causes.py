@@ -36,6 +36,8 @@ ABSENCES: Final = {
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
+LEADERS: Final = "consensus.leaders"
+NO_OTHER_LEADER: Final = "no other validator could lead"
 VIEW_CAP: Final = "consensus.max_view_timeout"
 ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
 RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
@@ -76,6 +78,7 @@ class Cause(NamedTuple):
     - ``validators-down``: Stopped validators, or those with wrong clocks, leave no quorum.
     - ``partition``: Validators that are cut off leave no quorum.
     - ``diverged``: Validators that miscalculated leave no quorum.
+    - ``no-leader``: Every validator in ``consensus.leaders`` is stopped, cut off or unable to vote.
     - ``failed-leader``: The leader is stopped, cut off or unable to vote, and has not been
       replaced.
     - ``byzantine``: Byzantine validators lead, censor or leave no quorum.
@@ -88,7 +91,7 @@ class Cause(NamedTuple):
     - ``overload``: A CPU, link or disk delays work.
     - ``block-limit``: Blocks are full, or a proposer has no time for even one transaction.
     - ``block-interval``: The block interval explains the wait.
-    - ``fault``: Enough validators run, but faults impair every quorum.
+    - ``fault``: Enough validators run, but faults impair every quorum, or all that may lead.
     - ``loss``: Links lose more messages than the progress bound allows for.
     - ``unknown``: The trace establishes no cause.
     """
@@ -135,8 +138,8 @@ class Causes:
             rules = [self._restarts]
             delays = [self._overload]
         else:
-            rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
-            rules += [self._short_timeout, self._build_limit]
+            rules = [self._no_quorum, self._no_leader, self._cut_off, self._needs_laggard]
+            rules += [self._grown_timer, self._short_timeout, self._build_limit]
             delays = [self._leader, self._overload, self._full_blocks, self._impaired]
         # The progress bound allows for delays, so they can't explain a wait that exceeds it.
         if not wait.is_overdue:
@@ -190,11 +193,16 @@ class Causes:
 
     def _censorship(self, wait: Wait) -> Cause | None:
         censors = self._cluster.censors_of(wait.node, wait.number)
-        is_tolerated = len(censors) <= self._connectivity.committee.f
-        if is_tolerated or not self._connectivity.may_have_quorum():
+        if not (censors and self._connectivity.may_decide()):
             return None
+        committee, faults = self._connectivity.committee, tuple(dict.fromkeys(censors.values()))
         clause = f"{names(censors)} kept the request out"
-        return Cause("byzantine", clause, "", tuple(dict.fromkeys(censors.values())))
+        if len(censors) > committee.f:
+            return Cause("byzantine", clause, "", faults)
+        leaders = self._connectivity.main_group().intersection(committee.leaders)
+        if committee.listed_leaders and leaders and leaders.issubset(censors):
+            return Cause("byzantine", f"{clause}, and {NO_OTHER_LEADER}", LEADERS, faults)
+        return None
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
         committee, absent = self._connectivity.committee, self._absent()
@@ -205,19 +213,28 @@ class Causes:
         left = committee.n - len(absent)
         if left >= committee.quorum:
             return None
-        groups = {why: [it for it in absent if absent[it] == why] for why in absent.values()}
-        who = " and ".join(f"{names(it)} {was(it)} {ABSENCES[why]}" for why, it in groups.items())
+        who, reasons = _absences(absent), set(absent.values())
         clause = (
             f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
-        name = "partition" if "cut-off" in groups else "validators-down"
-        name = "diverged" if groups.keys() & {Inability.MUTED, Inability.DISPUTING} else name
-        name = "byzantine" if "byzantine" in groups else name
+        name = "partition" if "cut-off" in reasons else "validators-down"
+        name = "diverged" if reasons & {Inability.MUTED, Inability.DISPUTING} else name
+        name = "byzantine" if "byzantine" in reasons else name
         if committee.fault_bound.quorum and left >= committee.safe_quorum:
             clause += f", although {committee.safe_quorum} would be safe"
             return Cause(name, clause, "consensus.quorum")  # a safe quorum tolerates these faults
         return Cause(name, clause, "" if faults else "validators", faults)
+
+    def _no_leader(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if a quorum is left, but none of the validators that may lead."""
+        leaders, absent = self._connectivity.committee.leaders, self._absent()
+        if not all(leader in absent for leader in leaders):
+            return None
+        absent = {leader: absent[leader] for leader in leaders}
+        name = "byzantine" if "byzantine" in absent.values() else "no-leader"
+        faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
+        return Cause(name, f"{_absences(absent)}, and {NO_OTHER_LEADER}", LEADERS, faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:
         connectivity, quorums = self._connectivity, self._connectivity.quorums()
@@ -340,6 +357,9 @@ class Causes:
         faults = self._impairments()
         if not faults or self._connectivity.quorums():
             return None
+        committee, unimpaired = self._connectivity.committee, self._connectivity.clear_group()
+        if len(unimpaired) >= committee.quorum and unimpaired.isdisjoint(committee.leaders):
+            return Cause("fault", "faults impaired every validator that may lead", LEADERS, faults)
         return Cause("fault", "faults impaired every quorum", "", faults)
 
     def _heavy_loss(self, wait: Wait) -> Cause | None:
@@ -368,6 +388,12 @@ class Causes:
         return None
 
 
+def _absences(absent: Mapping[NodeId, str]) -> str:
+    """A clause on the validators that are absent, grouped by their keys in ``ABSENCES``."""
+    groups = {why: [node for node in absent if absent[node] == why] for why in absent.values()}
+    return " and ".join(f"{names(ids)} {was(ids)} {ABSENCES[why]}" for why, ids in groups.items())
+
+
 def was(nodes: Iterable[NodeId]) -> str:
     """The verb "was" or "were", to match the number of ``nodes``."""
     return "was" if len(list(nodes)) == 1 else "were"
@@ -387,7 +413,7 @@ class OpaqueCauses(Causes):
         unknown = self._heavy_loss(wait) or (NOT_A_FAULT if wait.is_overdue else UNKNOWN)
         if wait.node in self._context.honest:
             return unknown
-        cause = self._no_quorum(wait)
+        cause = self._no_quorum(wait) or self._no_leader(wait)
         if wait.node and not self._connectivity.is_reachable(wait.node):
             cause = cause or self._cut_off(wait)
         return cause or (self._short_timeout(wait) if is_raft else None) or unknown

@@ -65,8 +65,8 @@ class Connectivity:
         self._quorums: tuple[Quorum, ...] | None = None
         self.changed_us = 0
         """Time of the last change to any process or impairment."""
-        self.quorum_lost_us: int | None = 0
-        """Since when ``may_have_quorum`` has been false; None while it is true."""
+        self.halted_us: int | None = 0
+        """Since when ``may_decide`` has been false; None while it is true."""
         self.impaired_us = 0
         """Time of the last record of impairments, even if it only changed the types of message."""
 
@@ -116,10 +116,10 @@ class Connectivity:
 
     def _changed(self, at_us: int) -> None:
         self._quorums = None
-        if self.may_have_quorum():
-            self.quorum_lost_us = None
-        elif self.quorum_lost_us is None:
-            self.quorum_lost_us = at_us
+        if self.may_decide():
+            self.halted_us = None
+        elif self.halted_us is None:
+            self.halted_us = at_us
 
     def is_healthy(self, node: NodeId) -> bool:
         """Whether the node is running and no fault slows its machine."""
@@ -155,12 +155,22 @@ class Connectivity:
     def is_lost(self, client: NodeId) -> bool:
         """Whether a client is stopped or cut off while the validators are able to serve."""
         enough = len(self._running_members()) >= self._peers_needed(client)
-        return enough and not self.is_reachable(client) and self.may_have_quorum()
+        return enough and not self.is_reachable(client) and self.may_decide()
+
+    def may_decide(self) -> bool:
+        """Whether blocks may be decided: a quorum may exist, and a leader can propose to it."""
+        committee = self.committee
+        if not committee.listed_leaders:
+            return self.may_have_quorum()
+        running, cut = self._running_members(), self._unbridged()
+        return self.may_have_quorum() and any(
+            sum((leader, member) not in cut for member in running) >= committee.quorum
+            for leader in running.intersection(committee.leaders)
+        )
 
     def may_have_quorum(self) -> bool:
-        """Whether blocks may be decided: a quorum of running members each hears from a quorum. If
-        only crashes are tolerated, followers needn't hear each other, so one such member is enough.
-        """
+        """Whether a quorum of running members each hears from a quorum. If only crashes are
+        tolerated, followers needn't hear each other, so one such member is enough."""
         running, quorum = self._running_members(), self.committee.quorum
         unheard = Counter(to for sender, to in self._unbridged() if sender in running)
         if self.committee.fault_model == "crash":

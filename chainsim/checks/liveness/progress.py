@@ -1,9 +1,9 @@
 """A working quorum serves every client that can reach it within the progress bound.
 
 Validators that lag behind catch up within the same bound, and light observers within a longer one.
-At the end, a quorum must exist, and no such client may still wait. Timers follow the protocol's
-rules, and no validator omits a step that the protocol requires. An interrupted run fails only if it
-has already missed a deadline or broken a rule.
+At the end, a quorum and a validator that can lead it must exist, and no such client may still wait.
+Timers follow the protocol's rules, and no validator omits a step that the protocol requires. An
+interrupted run fails only if it has already missed a deadline or broken a rule.
 """
 
 from __future__ import annotations
@@ -247,7 +247,7 @@ class Liveness(ClusterCheck):
             since_us = max((since_us, *(at for it, _, at in cluster.laggards() if it in laggards)))
         waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
-        if cluster.connectivity.may_have_quorum() and not self._is_waiting_in_vain():
+        if cluster.connectivity.may_decide() and not self._is_waiting_in_vain():
             bound_us = self._bound.progress_us(quorum, since_us, *waiting)
         else:  # only messages that are under way can still change anything
             conditions = bounds.conditions(quorum.members.union(waiting), since_us, since_us)
@@ -275,11 +275,11 @@ class Liveness(ClusterCheck):
             self._remark = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 
     def _check_final_state(self, end: RunEnd) -> None:
-        """Report a missing quorum, and the validators and requests that wait for good."""
+        """Report a missing quorum or leader, and the validators and requests that wait for good."""
         is_stuck = self._is_stuck(end.at_us)
-        is_dead = end.concluded and not self.cluster.connectivity.may_have_quorum()
+        is_dead = end.concluded and not self.cluster.connectivity.may_decide()
         if is_dead:
-            self._report_no_quorum(end)
+            self._report_halt(end)
         elif is_stuck:
             self._report_stuck_validators(end)
         if is_stuck or is_dead or self._overdue:
@@ -318,16 +318,21 @@ class Liveness(ClusterCheck):
                 how_long = f"{seconds(done_us - since_us)} (expect.within allows {allowed})"
                 self._report(Wait(node, number, since_us, done_us), how_long, seen)
 
-    def _report_no_quorum(self, end: RunEnd) -> None:
+    def _report_halt(self, end: RunEnd) -> None:
         cluster = self.cluster
-        since_us = max(cluster.connectivity.quorum_lost_us or 0, cluster.block_us[cluster.top])
+        since_us = max(cluster.connectivity.halted_us or 0, cluster.block_us[cluster.top])
         since = self.context.clock.at(since_us)
         if cluster.outage_since_us(end.at_us) < since_us:  # a silent validator counts as running
             since += " or earlier"
-        stuck = f"The run ends without a quorum, which has been missing since {since}"
+        if cluster.connectivity.may_have_quorum():
+            category = Failure.NO_LEADER
+            stuck = f"The run ends without a leader, and no block was possible since {since}"
+        else:
+            category = Failure.NO_QUORUM
+            stuck = f"The run ends without a quorum, which has been missing since {since}"
         seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
         stall = self._diagnosis.stall(stuck, since_us, seen)
-        self.fail(since_us, "", seen.height, stall, Failure.NO_QUORUM)
+        self.fail(since_us, "", seen.height, stall, category)
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
         cluster, connectivity = self.cluster, self.cluster.connectivity
@@ -382,6 +387,8 @@ class Liveness(ClusterCheck):
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")
+        elif any(it.category == Failure.NO_LEADER and not it.node for it in self.findings):
+            notes.append("the run ends without a leader")
         elif not result.judged and self.cluster.servable():
             notes.append(f"liveness is not judged: {result.detail}")
         if result.ok and self._diagnosis.outage:

@@ -59,6 +59,8 @@ class Stability:
         connectivity, members = self._connectivity, quorum.members
         if len(members) < connectivity.committee.quorum:
             return "faults impair machines or links of every quorum"
+        if members.isdisjoint(connectivity.committee.leaders):
+            return "faults impair every validator that may lead"
         others = connectivity.interfering(members)
         if len(others) > connectivity.committee.max_byzantine:
             return f"{names(others)} may disrupt elections, being slow, faulty or half connected"

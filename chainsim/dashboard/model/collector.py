@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import msgspec
 
 from chainsim.dashboard.model.live_run import LiveRun
@@ -37,11 +39,10 @@ class Collector:
         if self._margin is None or key != self._margin_of:
             known = {node.id: node.role for node in run.model.info.nodes}
             roles = {id_: known.get(id_, "") for id_ in committee.ids}
-            found = margin(roles, running, cut, committee.fault_bound, gossip=voting.gossip)
+            measure = partial(margin, roles, gossip=voting.gossip, leaders=committee.leaders)
+            found = measure(running, cut, committee.fault_bound)
             if found.halted:
-                best = margin(
-                    roles, with_byzantine, cut, committee.fault_bound, gossip=voting.gossip
-                )
+                best = measure(with_byzantine, cut, committee.fault_bound)
                 found = (
                     best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
                 )

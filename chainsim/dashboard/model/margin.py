@@ -1,13 +1,13 @@
 """The quorum margin: the number of further validator failures that would halt the network.
 
 It is a pure function of the running validators and the cut links. A validator *takes part* if it
-exchanges votes with a quorum of validators that also take part, counting itself.
+exchanges votes with a quorum of validators that also take part, counting itself. The network also
+halts if none of the validators in ``consensus.leaders`` is able to lead.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Container, Mapping
-from functools import partial
 from itertools import combinations
 from math import comb
 from typing import Final
@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import disconnected, sides_of, taking_part, votes
+from chainsim.trace.quorums import can_be_led, disconnected, sides_of, taking_part, votes
 from consensus.types import Bound, FaultBound, NodeId, quorum_size
 
 MAX_LINKS_EXAMINED: Final = 400_000
@@ -52,10 +52,12 @@ class Margin(msgspec.Struct, frozen=True):
     """While halted: the running validators in groups joined by working links, largest first."""
     unlinked: Mapping[NodeId, Inability] = {}
     """The validators that are missing only because of their links."""
+    lacks_leader: bool = False
+    """Whether a quorum is left, but no validator to lead it. Those that may are ``missing``."""
 
     @property
     def halted(self) -> bool:
-        """Whether no quorum can form."""
+        """Whether no quorum can form, or none can be led."""
         return not self.taking_part
 
 
@@ -66,29 +68,40 @@ def margin(
     bound: Bound = "byzantine",
     *,
     gossip: bool = False,
+    leaders: Collection[NodeId] = (),
 ) -> Margin:
     """Computes how many more of the ``running`` validators can fail before no quorum is left.
-    ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to)."""
+    ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to).
+    ``leaders`` are the members that may lead, if not all may."""
     n, quorum = len(validators), quorum_size(len(validators), bound)
     fault_model = FaultBound.of(bound).fault_model
-    working = partial(taking_part, cut=cut, quorum=quorum, fault_model=fault_model, gossip=gossip)
+    leaders = leaders or validators.keys()
+
+    def working(left: list[NodeId]) -> list[NodeId]:
+        members = taking_part(left, cut, quorum, fault_model, gossip=gossip)
+        return members if can_be_led(members, leaders, left, cut, quorum, gossip=gossip) else []
+
     alive = [id_ for id_ in validators if id_ in running]
     core = working(alive)
     unlinked = disconnected(validators, alive, cut, quorum, fault_model, gossip=gossip)
     missing = tuple(id_ for id_ in validators if id_ not in alive or id_ in unlinked)
+    if not core and taking_part(alive, cut, quorum, fault_model, gossip=gossip):
+        return Margin(n, quorum, (), tuple(leaders), 0, (), unlinked=unlinked, lacks_leader=True)
     if not core:
         sides = sides_of(alive, cut, gossip=gossip)
         short = max(1, quorum - max(map(len, sides), default=0))
         return Margin(n, quorum, (), missing, 0, (), short=short, sides=sides, unlinked=unlinked)
     fully_connected = not any(one in core and other in core for one, other in cut)
     more = len(core) - quorum + 1
-    if fully_connected:
+    if fully_connected and len(leaders) == n:
         coalitions = smallest((validators[id_] for id_ in core), more)
         critical = core if more == 1 else []
     else:
-        more = _failures_to_halt(core, working, quorum)
-        coalitions = _coalitions(validators, core, working)
-        alone = (one for one in core if not working([o for o in core if o != one]))
+        # A listed leader that only sends takes no part, yet the network may depend on it.
+        needed = [id_ for id_ in alive if id_ in core or (len(leaders) < n and id_ in leaders)]
+        more = min(more, votes(needed, leaders), _failures_to_halt(needed, working, quorum))
+        coalitions = _coalitions(validators, needed, working)
+        alone = (one for one in needed if not working([o for o in needed if o != one]))
         critical = list(alone) if more == 1 else []
     return Margin(
         n,

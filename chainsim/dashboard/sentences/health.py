@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.model.probe import CUT
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.conditions import faults_of
-from chainsim.dashboard.sentences.situation import blockers, names_of, waited
+from chainsim.dashboard.sentences.situation import names_of, shortage, waited
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.values.service.periods import Outage
@@ -33,7 +33,7 @@ class Health(Enum):
     """No outage is under way, but a validator is not well, links are cut, the ledger is saturated,
     or a rule was violated. The line gives the time at which the network was last healthy."""
     STOPPED = auto()
-    """There is no quorum, or another outage is under way."""
+    """There is no quorum, no validator to lead it, or another outage is under way."""
     FORKED = auto()
     """Honest nodes hold different ledgers."""
 
@@ -67,13 +67,13 @@ def judge(scene: Scene) -> tuple[Health, str]:
         return Health.FORKED, scene.fork_account().heading
     if not scene.service.periods:
         return Health.STARTING, "The validators boot."
-    has_no_quorum = scene.margin.halted and not scene.margin.needs_byzantine
+    is_halted = scene.margin.halted and not scene.margin.needs_byzantine
     outage = _present_outage(scene)
-    if has_no_quorum:
-        reasons = [f"there is no quorum without {'; '.join(blockers(scene))}"]
+    if is_halted:
+        reasons = [f"there is {shortage(scene)}"]
     else:
         reasons = list(_reasons(scene))
-    if outage or has_no_quorum:
+    if outage or is_halted:
         from_us = outage.from_us if outage else scene.now_us
         since = f"{_since(scene, from_us)} ({waited(scene, from_us)})"
         return Health.STOPPED, f"{since}: {'; '.join(reasons) or 'the leader is being replaced'}."

@@ -45,10 +45,13 @@ def leader(scene: Scene) -> str:
         wanted, count = most_common_view(scene.callers)
         want = info.say("{} view {}", "wants" if count == 1 else "want", wanted)
         successor = info.name(history.leader(scene.committee, wanted))
+        outlook = f"{successor} would take over from {info.name(scene.primary)}."
+        if len(scene.committee.leaders) == 1:
+            outlook = f"Only {successor} may lead."
         return (
             info.say("A view change is under way: ")
             + f"{plural(count, 'validator')} {want}, and {scene.committee.quorum} are needed. "
-            + f"{successor} would take over from {info.name(scene.primary)}."
+            + outlook
         )
     if not scene.primary:
         failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
@@ -87,7 +90,7 @@ def progress(scene: Scene) -> str:
     """Says what the next block waits for, unless the first line does."""
     if scene.margin.halted and not scene.margin.needs_byzantine:
         # The first line names the missing validators, unless it tells of a fork.
-        return f"There is no quorum without {'; '.join(blockers(scene))}." if scene.fork else ""
+        return f"There is {shortage(scene)}." if scene.fork else ""
     period = scene.service.periods[-1] if scene.service.periods else None
     if period and period.state == "changing-leader":
         # The period goes on after a new leader took over, until a client gets a result.
@@ -193,6 +196,11 @@ def _shortfall(scene: Scene) -> str:
     margin = scene.margin
     needed, able = f"A quorum needs {margin.quorum} validators", margin.quorum - margin.short
     sides = [len(side) for side in margin.sides]
+    if margin.lacks_leader:
+        unable = "can't be relied on" if margin.needs_byzantine else "can't do so now"
+        return (
+            f"A quorum is left, but only {names_of(scene, margin.missing)} may lead, and {unable}."
+        )
     if margin.needs_byzantine:
         if any(node.byzantine for node in scene.voting):
             return f"{needed}, and depends on Byzantine votes."
@@ -204,8 +212,14 @@ def _shortfall(scene: Scene) -> str:
     return f"{needed}, but {able} can vote."
 
 
+def shortage(scene: Scene) -> str:
+    """Says what a halted network lacks, such as ``no quorum without v1 and v2 (down)``."""
+    lacking = "leader" if scene.margin.lacks_leader else "quorum"
+    return f"no {lacking} without {'; '.join(blockers(scene))}"
+
+
 def blockers(scene: Scene) -> list[str]:
-    """Names the validators that keep a quorum from forming, grouped by their reason."""
+    """Names the validators whose absence halts the network, grouped by their reason."""
     sides = scene.margin.sides
     is_tied = Inability.SPLIT in scene.margin.unlinked.values()
     groups: dict[str, list[NodeId]] = {}

@@ -54,6 +54,7 @@ STATES: Final[dict[State, str]] = {
     "saturated": "#f0e442",
     "stalled": "#56b4e9",
     "changing-leader": "#e08a00",
+    "no-leader": "#7a1f5c",
     "no-quorum": "#a8001d",
 }
 FAULT: Final = {"fill_color": RED, "fill_alpha": 0.05, "hatch_pattern": "/", "hatch_color": RED}

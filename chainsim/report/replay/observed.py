@@ -137,8 +137,9 @@ def read_summary(folder: Path) -> RunSummary:
 def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
     """The table of requests from a run's trace, without a replay. Raises ``NoSummary``."""
     protocol = known(summary.protocol)
-    members = Committee(0, (Member(id_, b"") for id_ in summary.views), protocol.fault_bound)
-    log, recorder = RequestLog(History(members, protocol)), Recorder()
+    members = (Member(id_, b"") for id_ in summary.views)
+    committee = Committee(0, members, protocol.fault_bound, summary.leaders or ())
+    log, recorder = RequestLog(History(committee, protocol)), Recorder()
     recorder.seal()  # no digest is needed
     log.history.listen(recorder)
     log.listen(recorder)

@@ -256,6 +256,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Set only if ``consensus.quorum`` was too small for one of the run's validator sets. It has
     the ``setting``, the number of ``validators``, the ``votes`` that decide, and the votes
     ``needed`` for safety."""
+    leaders: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The ids that ``consensus.leaders`` stands for, in the order of their turns; unset without
+    that list. While none of them is among the validators of ``service.voters``, all may lead."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -122,4 +122,4 @@ class Censored:
             members = voting.hit.get(index, ())
             if opposes(fault, members, step, voting.committee.quorum):
                 censors.update(node for node in members if not voting.failure(node))
-        return len(censors) > voting.committee.f
+        return voting.can_keep_out(censors)

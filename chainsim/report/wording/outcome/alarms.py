@@ -31,6 +31,7 @@ UNEXECUTED_CONFLICT: Final = (
 STALLS: Final = {
     "lost-state": "the network stood still, as too many validators were not to be relied on",
     "no-quorum": "the network stood still, as too few validators could work together",
+    "no-leader": "the network stood still, as no validator that may lead was able to",
     "livelock": "the network stood still: its validators kept changing their leader",
     "deadlock": "the network stood still",
     "empty-blocks": "the network kept running, but recorded nothing that users asked for",

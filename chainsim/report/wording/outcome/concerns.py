@@ -16,7 +16,13 @@ from chainsim.results.judging.outcome import (
 from chainsim.results.values.highlights import Unserved
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.outcome import Concern
-from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES, Outage, Service
+from chainsim.results.values.service.periods import (
+    HALTED_STATES,
+    LONG_OUTAGE_US,
+    OUTAGE_STATES,
+    Outage,
+    Service,
+)
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
@@ -126,7 +132,7 @@ def business_wait(parties: Sequence[Unserved]) -> str:
 def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Warns if a run ended in service only because its window of blocks was not full yet."""
     signers = run.fork and run.fork.too_few_signers
-    if signers and not any(it.state == "no-quorum" for it in run.service.periods[-1:]):
+    if signers and not any(it.state in HALTED_STATES for it in run.service.periods[-1:]):
         why = (
             f" once its window of blocks is full: {plural(signers.able, 'validator')} can sign a "
             f"correct checkpoint, but a stable one needs {signers.needed}"

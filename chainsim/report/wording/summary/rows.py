@@ -16,7 +16,8 @@ This module and ``validator_rows`` make rows with these labels:
 - ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
 - ``auction``: How many of an auction's figures equal the published ones.
 - ``refused``: How many steps or transactions the ledger refused.
-- ``no quorum``, ``stalled``: Why the longest outage began.
+- ``no quorum``, ``no leader``, ``stalled``: Why the longest outage began.
+- ``leaders``: Which validators may lead, if ``consensus.leaders`` is set.
 - ``time-out``: By how much a doubled time-out prolonged an outage.
 - ``no service``, ``waited``: Which parties lost time while the network served others.
 - ``validators``, ``observers``: Which nodes did not end in good order.
@@ -150,6 +151,7 @@ def figures(
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
     yield from validator_rows.outage_rows(summary, scenario)
+    yield from validator_rows.leader_rows(summary)
     faulty = validator_rows.faulty_validators(summary, scenario)
     if faulty.exceeds_tolerance or "safety" in outcome_of(summary).violated:
         yield faulty.row

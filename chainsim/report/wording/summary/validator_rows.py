@@ -37,6 +37,8 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     which = "in the longest stop, " if outages[1:] else ""
     if origin.state == "no-quorum":
         yield Row("no quorum", which + _shortage(summary, origin, scenario))
+    elif origin.state == "no-leader":
+        yield Row("no leader", which + origin.reason.worded("; ", is_over=outage.is_over))
     elif origin.state == "stalled":
         # Older releases recorded only the text of a cause.
         cause = origin.reason.worded("; ", is_over=outage.is_over) or origin.cause
@@ -66,6 +68,23 @@ def _shortage(summary: RunSummary, period: Period, scenario: Scenario | None) ->
     if scenario and scenario.consensus.quorum:
         text += f" by consensus.quorum = {json.dumps(scenario.consensus.quorum)}"
     return f"{text} ({reasons})"
+
+
+def leader_rows(summary: RunSummary) -> Iterator[Row]:
+    """Yield the chain's list of leaders, and each period in which none of them was a validator."""
+    if not summary.leaders:
+        return
+    text = f"only {names(summary.leaders)} may lead"
+    was_in_force = True
+    for validators in voters_of(summary).sets:
+        is_in_force = not set(summary.leaders).isdisjoint(validators.members)
+        since = moment(summary, validators.from_us)
+        if was_in_force and not is_in_force:
+            text += f"; from {since} all could, as the validator set had no listed one"
+        elif is_in_force and not was_in_force:
+            text += f"; from {since} the list applied"
+        was_in_force = is_in_force
+    yield Row("leaders", text)
 
 
 def cut_off_by(outage: Outage, name: Callable[[str], str] = str) -> str:

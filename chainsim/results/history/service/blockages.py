@@ -13,7 +13,7 @@ from chainsim.results.values.service.periods import Period, State, append_uncove
 from chainsim.results.values.service.reasons import Kind, Reason
 from chainsim.trace.entry_access import Loss
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, disconnected, unbridged, voters
+from chainsim.trace.quorums import Link, disconnected, taking_part, unbridged, voters
 from chainsim.trace.records import Hindered
 from chainsim.trace.voting import Voting
 from consensus.types import NodeId
@@ -40,6 +40,10 @@ class _Conditions(NamedTuple):
                 needed = {link for name, link in self.obstacles if not types or name in types}
                 if not needed.isdisjoint(links):
                     yield index
+            elif reason.kind == "leaders-out":
+                leaders = self.running.intersection(reason.nodes)
+                if not types and any(one in leaders and to in self.running for one, to in links):
+                    yield index
             elif (not types or reason.subject in types) and any(
                 map(self.running.issuperset, links)
             ):
@@ -48,7 +52,7 @@ class _Conditions(NamedTuple):
 
 class Blockages:
     """The periods in which no quorum of validators could exchange votes, or a message type that
-    every block needs, or in which all users were cut off."""
+    every block needs, or in which no validator could lead, or all users were cut off."""
 
     def __init__(self, context: CheckContext) -> None:
         self._gossip: Final = context.conduct.relays
@@ -67,7 +71,7 @@ class Blockages:
         self._untraced: Final[list[tuple[int, tuple[NodeId, ...]]]] = []
         """From each change on, the untraced validators on which the quorum depends."""
         self.working: frozenset[NodeId] = frozenset()
-        """The members that take part while all flapping links are up; empty without a quorum."""
+        """``Voting.working`` as of the last change."""
 
     def change(
         self, at_us: int, now: Voting, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
@@ -90,12 +94,19 @@ class Blockages:
 
     def causes(self, period: Period) -> tuple[int, ...]:
         """The indexes of the faults on links that cause a period, if it is a blockage."""
-        if period.reason.kind not in ("links-cut", "messages-lost", "clients-cut-off"):
+        of_links = ("links-cut", "leaders-out", "messages-lost", "clients-cut-off")
+        if period.reason.kind not in of_links:
             return ()
         since = attrgetter("since_us")
         first = max(0, bisect_right(self._conditions, period.from_us, key=since) - 1)
         during = self._conditions[first : bisect_left(self._conditions, period.until_us, key=since)]
         return tuple(sorted({index for each in during for index in each.causes(period.reason)}))
+
+    def lack_of_leaders(self) -> Reason:
+        """The state of each validator that may lead, at a time at which none of them takes part."""
+        leaders = self._committee.leaders
+        states = tuple(self.out.get(node, Inability.CUT_OFF).words for node in leaders)
+        return Reason("leaders-out", leaders, states=states)
 
     def unknown(self, until_us: int) -> list[Period]:
         """The periods in which a quorum depended on untraced validators."""
@@ -137,9 +148,18 @@ class Blockages:
         apart = disconnected(committee.ids, alive, cut, *rule, gossip=self._gossip)
         return apart if set(apart.values()) == {Inability.CUT_OFF} else {}
 
+    def _has_quorum(self, cut: frozenset[Link]) -> bool:
+        """Whether a quorum could exchange votes, with or without a validator to lead it."""
+        committee = self._committee
+        alive = [node for node in committee.ids if node not in self.out]
+        rule = committee.quorum, committee.fault_model
+        return bool(taking_part(alive, cut, *rule, gossip=self._gossip))
+
     def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
         cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
+            if self._has_quorum(cut):
+                return "no-leader", self.lack_of_leaders()
             are_enough = self._committee.n - len(self.out) >= self._committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
             out = {**self.out, **self._cut_off(cut)}
@@ -148,9 +168,12 @@ class Blockages:
         for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
             dropped = (links for types, links in self._links.dropped if not types or name in types)
             lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)
-            # Some member must send its proposal to a quorum, and some member must collect votes.
+            # Some leader must send its proposal to a quorum, and some member must collect votes.
             lost = lost if phase else frozenset((to, sender) for sender, to in lost)
-            heard = (sum((sender, to) not in lost for sender in members) for to in members)
+            hubs = members
+            if not phase and self._committee.listed_leaders:
+                hubs = [node for node in self._committee.leaders if node not in self.out]
+            heard = (sum((sender, to) not in lost for sender in members) for to in hubs)
             if max(heard) < self._committee.quorum:
                 return "stalled", Reason("messages-lost", subject=name)
         if not self._blocks_all:

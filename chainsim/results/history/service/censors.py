@@ -1,8 +1,8 @@
 """Tells which open requests Byzantine validators are keeping out of the ledger now.
 
-Up to f censors only cost a change of leader, which stops the service for all. More of them can keep
-a request out for good while they serve all others, so its wait says nothing about the service.
-Neither does the wait of a request whose own entry node is in trouble.
+Up to f censors only cost a change of leader, which stops the service for all. More of them, or all
+that may lead, can keep a request out for good while they serve all others, so its wait says nothing
+about the service. Neither does the wait of a request whose own entry node is in trouble.
 """
 
 from __future__ import annotations
@@ -89,14 +89,14 @@ class Censors:
         return censors
 
     def singles_out(self, client: NodeId, number: int) -> bool:
-        """Whether more than f validators keep a request out, and let other business pass; or
+        """Whether validators keep a request out for good, and let other business pass; or
         whether its own entry node is in trouble."""
         via = self._requests.via.get((client, number))
         if via and self._availability.has_trouble_via(client, via):
             return True
         censors = self.of(client, number)
-        is_beyond_f = len(censors) > self._voting.committee.f
-        return is_beyond_f and not any(map(self._stops_all, censors.values()))
+        is_for_good = self._voting.can_keep_out(censors)
+        return is_for_good and not any(map(self._stops_all, censors.values()))
 
     def is_selective(self, index: int) -> bool:
         """Whether a fault censors some requests, and lets other business pass."""

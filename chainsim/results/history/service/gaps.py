@@ -22,7 +22,13 @@ from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
 from chainsim.results.history.service.elections import explained, is_planned
 from chainsim.results.history.service.saturation import Saturation
-from chainsim.results.values.service.periods import Period, append_uncovered, overlay
+from chainsim.results.values.service.periods import (
+    HALTED_STATES,
+    Period,
+    State,
+    append_uncovered,
+    overlay,
+)
 from chainsim.results.values.service.reasons import Kind, Reason
 from chainsim.results.values.spans import NEVER_US
 from chainsim.trace.inability import Inability
@@ -203,7 +209,10 @@ class Gaps:
         working = self._blockages.working
         if self._since_us == NEVER_US or not working or not leader:
             return False
-        if leader not in working:
+        if working.isdisjoint(self._voting.committee.leaders):
+            # A leader that is heard but hears too little causes no blockage; only waiting shows it.
+            reason = self._blockages.lack_of_leaders()
+        elif leader not in working:
             state = self._blockages.out.get(leader, Inability.CUT_OFF).words
             reason = Reason("leader-out", (leader,), states=(state,))
         elif self._voting.is_changing:
@@ -247,7 +256,7 @@ class Gaps:
         elif not (conduct.joins_early and conduct.resends):
             can_meet = conduct.joins_early or self._returned_in_one_round
             kind = "next-round" if can_meet and not conduct.resends else "rounds-apart"
-        elif self._replaced and blockage.state == "no-quorum":
+        elif self._replaced and blockage.state in HALTED_STATES:
             reason = self._replaced
             if reason.kind == "leader-out" and reason.nodes[0] in self._blockages.working:
                 reason = Reason("leader-abandoned", reason.nodes)  # it is back with the quorum
@@ -275,7 +284,8 @@ class Gaps:
         if replaced or (length_us > late_us and self._history.failed_elections(since_us, until_us)):
             reason = replaced or Reason("elections")
             reason = explained(reason, cluster, self._history, since_us, until_us)
-            return [Period("changing-leader", due_us, until_us, reason=reason)]
+            state: State = "no-leader" if reason.kind == "leaders-out" else "changing-leader"
+            return [Period(state, due_us, until_us, reason=reason)]
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
         working = self._blockages.working
         conditions = bounds.conditions(working, since_us, since_us + late_us, shared=True)

@@ -243,7 +243,7 @@ class ServiceTracker:
                 and not (named and nodes and nodes.isdisjoint(named))
             }
             cut_by = self._blockages.causes(period)
-            if period.reason.kind == "links-cut":
+            if period.reason.kind in ("links-cut", "leaders-out"):
                 faults.update(cut_by)  # a partition may name only the other side
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
             return replace(period, reason=replace(reason, ended_by=self._remedy(period, absences)))

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
-from chainsim.results.values.service.periods import spans_of
+from chainsim.results.values.service.periods import HALTED_STATES, spans_of
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.types import NodeId
 from scenarios.faults import Fault
@@ -80,7 +80,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
                 continue
         committee = history.epochs.all()[0]
         drops = partial(opposes, fault, period.nodes, quorum=committee.quorum)
-        possible = ~requests.service.spans("no-quorum")
+        possible = ~requests.service.spans(*HALTED_STATES)
         if fault.traits.CONFLICTS:  # it holds payments back only until it has split a block
             splits_us = (deeds.first_us or 0 for deeds in period.deeds or () if deeds.attacked)
             possible = possible.between(0, min(splits_us, default=NEVER_US))

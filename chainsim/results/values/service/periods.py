@@ -21,10 +21,14 @@ from chainsim.trace.entry_access import ObstacleKind, Troubles
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.support.rng import PPM
 
-State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
+State = Literal[
+    "serving", "unknown", "saturated", "stalled", "changing-leader", "no-leader", "no-quorum"
+]
 """The state of the service in a period.
 
 - ``no-quorum``: Down. Too few validators can exchange votes, whether or not any client is sending.
+- ``no-leader``: Down. A quorum could vote, but no validator in ``consensus.leaders`` is able to
+  lead it. If they can send but not receive, this shows only while requests wait.
 - ``changing-leader``: Down. Requests wait because the leader has failed or is being replaced.
   Raft's first election counts only if it takes 10 s, or if an attempt fails after a fault has
   begun.
@@ -42,10 +46,13 @@ LABELS: Final[dict[State, str]] = {
     "saturated": "saturated",
     "stalled": "stalled",
     "changing-leader": "changing leader",
+    "no-leader": "no leader",
     "no-quorum": "no quorum",
 }
 """Display names of the states, from best to worst."""
-OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
+HALTED_STATES: Final[tuple[State, ...]] = ("no-leader", "no-quorum")
+"""The states in which the validators can decide no block, however long they try."""
+OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", *HALTED_STATES)
 DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
 UP_STATES: Final[tuple[State, ...]] = ("serving", "saturated")
 LONG_OUTAGE_US: Final = 10_000_000
@@ -83,8 +90,9 @@ class Period(msgspec.Struct, frozen=True):
 
     @property
     def rules_out_service(self) -> bool:
-        """Whether faults leave no quorum, no needed type of message, or no party with access."""
-        return self.state == "no-quorum" or self.reason.kind in ("clients-cut-off", "messages-lost")
+        """Whether faults leave no quorum, leader, needed type of message, or party with access."""
+        is_halted = self.state in HALTED_STATES
+        return is_halted or self.reason.kind in ("clients-cut-off", "messages-lost")
 
     def blames(self, validators: Iterable[str]) -> bool:
         """Whether the reason names any of these validators."""

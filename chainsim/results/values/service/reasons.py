@@ -17,10 +17,11 @@ Kind = Literal[
     "first-election", "elections", "recovering", "rounds-apart", "next-round", "reconnecting",
     "clients-cut-off", "messages-lost", "day-not-opened", "empty-blocks", "queue-stuck",
     "unexplained", "unanswered", "queue-full", "blocks-full", "windows-full", "untraced",
-    "unrecorded", "recorded", "doubled-timeout",
+    "unrecorded", "recorded", "doubled-timeout", "leaders-out",
 ]  # fmt: skip
 TEMPLATES: Final[dict[Kind, str]] = {
     "links-cut": "links between validators [are|were] cut",
+    "leaders-out": "no other validator [may|could] lead",
     "leader-abandoned": "validators [give|gave] up on {nodes}",
     "term-lost": "{nodes} lost its term",
     "first-election": "first election",

@@ -38,12 +38,12 @@ from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.studies.stress.selection import by_sample, by_setting, quoted, whole_minutes
 from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.prose import first_few, listed
-from consensus.types import quorum_size
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
+from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import group_selectors
 from scenarios.places.sites import stated_standbys
-from scenarios.schema import Scenario, configured_bound, seats
+from scenarios.schema import Scenario, seats
 from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import MINUTE_US
 
@@ -249,14 +249,14 @@ class Analysis:
         fault = self._fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
-        lost = [seat for seat in validators if hit & {seat.id, *group_selectors(seat)}]
-        needed = quorum_size(len(validators), configured_bound(scenario))
+        lost = {seat.id for seat in validators if hit & {seat.id, *group_selectors(seat)}}
+        committee = keyless_committee(scenario)
         if self.ranking.outage(row).is_institution:
             institution = None
         return LargestHoldUp(
             equals=self._equals(row, lambda other: other.money.lasting_hold_up(asset)),
             outage=self.outage(row, asset),
-            quorum=Quorum(len(validators), needed, len(lost)),
+            quorum=Quorum(committee.n, committee.quorum, len(lost), lost >= set(committee.leaders)),
             setbacks=_setbacks(row, asset),
             institution=self._optional(institution, asset),
         )

@@ -116,7 +116,7 @@ def stop(outage: Outage) -> str:
 
 
 def of_hold_up(finding: LargestHoldUp) -> str:
-    """Say whether the ledger lost its quorum, or who could not send."""
+    """Say whether the ledger lost its quorum or its leaders, or who could not send."""
     outage, quorum = finding.outage, finding.quorum
     unable = ""
     if absent := absent_parties(finding.setbacks):
@@ -130,6 +130,9 @@ def of_hold_up(finding: LargestHoldUp) -> str:
         where = f"in {outage.target}" if outage.is_city else "down"
         need = f"it needs {quorum.needed} of its {quorum.total} servers"
         return f"{stop(outage)}: {need}, and {quorum.lost} {verb} {where}"
+    if outage.halt_us and quorum.loses_all_leaders:
+        where = f"in {outage.target}" if outage.is_city else "down"
+        return f"{stop(outage)}: every server that may lead it is {where}"
     if outage.is_pair:
         # A setback names one sufficient cause, which would put the blame on one of the two.
         unable = "neither of them can send instructions"

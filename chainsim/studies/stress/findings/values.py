@@ -60,6 +60,8 @@ class Quorum(msgspec.Struct, frozen=True):
     total: int
     needed: int
     lost: int
+    loses_all_leaders: bool = False
+    """Whether the outage hits every validator that may lead."""
 
 
 class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):

@@ -26,6 +26,7 @@ from chainsim.studies.stress.outages.targets import (
     default_entry_nodes,
     is_pairs,
     selectors_of,
+    sole_leaders,
     untested_halves,
 )
 from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
@@ -207,7 +208,8 @@ class OutageGrid:
                 self.notes.append("The scenario states no city, so no city is tested.")
                 kinds = ["party"]
             entry_nodes = default_entry_nodes(market, self._markets.values())
-            return [*selectors_of(market, kinds), *entry_nodes]
+            leaders = sole_leaders(market, self._markets.values())
+            return list(dict.fromkeys((*selectors_of(market, kinds), *entry_nodes, *leaders)))
         selectors = selectors_of(market, words)
         if any(is_pairs(market, word) for word in words):
             self.has_pairs = True

@@ -10,6 +10,7 @@ from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import did_you_mean
+from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import addressed_steps, entry_nodes
@@ -55,6 +56,14 @@ def default_entry_nodes(market: Scenario, rivals: Iterable[Scenario]) -> list[st
     outage can also do harm where no party sends through it, so each setting must face it."""
     used = {node for rival in rivals for node in used_entry_nodes(rival)}
     return [node.id for node in ledger_nodes(market) if node.id in used]
+
+
+def sole_leaders(market: Scenario, rivals: Iterable[Scenario]) -> list[str]:
+    """The validators of a market that alone may lead under any of the compared settings. The outage
+    of such a validator halts the ledger."""
+    listing = (keyless_committee(rival) for rival in rivals if rival.consensus.leaders)
+    sole = {committee.leaders[0] for committee in listing if len(committee.leaders) == 1}
+    return [node.id for node in ledger_nodes(market) if node.id in sole]
 
 
 def is_pairs(market: Scenario, word: str) -> bool:

@@ -108,7 +108,7 @@ class Probe:
         may_return_in_part = longest_us == NEVER_US or len(single) > 1
         is_halted = is_stopped or brief.longest_halt_us(duration_us) > self._phase_us // 2
         if is_halted and may_return_in_part and self._market.context.protocol.rounds:
-            turns = range(self._market.context.committee.n)
+            turns = range(len(self._market.context.committee.leaders))
             schedules = (self._schedule(single, NEVER_US, turn) for turn in turns)
             worst = max(schedules, key=lambda it: it.longest_halt_us(NEVER_US))
             if worst.doubled:

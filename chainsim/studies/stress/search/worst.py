@@ -59,7 +59,7 @@ MEASURE_OF: Final[dict[str, Measure]] = {
 
 STARTS_PER_LEADER: Final = 4
 """If a halt depends on who leads next, its estimate is only a bound. A target then keeps this many
-of its worst starts for each validator, so that full runs are likely to meet the worst leader."""
+of its worst starts for each leader, so that full runs are likely to meet the worst one."""
 ROUND_MARGIN_US: Final = 10_000_000
 """The time by which a start lets a round begin before the quorum returns."""
 
@@ -147,7 +147,8 @@ def finalists(
     for target, fault in faults.items():
         schedule = screening.probe.schedule([fault])
         if schedule.doubled:
-            count = rivals[target] = STARTS_PER_LEADER * screening.setup.context.committee.n
+            leaders = screening.setup.context.committee.leaders
+            count = rivals[target] = STARTS_PER_LEADER * len(leaders)
             steps_us = screening.probe.steps_us(schedule)
             starts_us = search.early_starts(steps_us, schedule.doubled.slack_us)[:count]
             starts_us += search.worst_starts(results[target], count)

@@ -1,0 +1,30 @@
+"""Advises on a list of leaders that is so short that tolerated faults can halt the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.errors import AdviceText
+from scenarios.market.committee import keyless_committee
+from scenarios.plan.seats import planned_committees
+from scenarios.schema import Scenario
+
+
+def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
+    """Advise once if f or fewer validators may lead, in the first set or in a planned one."""
+    if not scenario.consensus.leaders:
+        return
+    first = keyless_committee(scenario)
+    for planned in planned_committees(scenario):
+        committee = first.keyless_successor(0, planned.members)
+        leaders = committee.leaders
+        if len(leaders) > committee.f:
+            continue
+        when = "after a planned change of the validators, " if planned.change else ""
+        fail = "these fail or censor" if leaders[1:] else "it fails or censors"
+        yield AdviceText(
+            f"consensus.leaders: {when}only {', '.join(leaders)} may lead, so no other validator "
+            f"takes over if {fail}; list at least {committee.f + 1} of the {committee.n} "
+            f"validators to tolerate {committee.f} faulty, as the quorum does"
+        )
+        return
