@@ -139,7 +139,7 @@ class Overrides(Rules):
         if key not in self._omissions:
             what, height = duty.format(one(message.TYPE)), self._cluster.validators[node].height
             finding = Finding(record.at_us, node, height, what, Failure.LAPSE)
-            self._omissions[key] = Omission(finding, message, is_withheld=duty == SEND)
+            self._omissions[key] = Omission(finding, message, is_withheld=message.sender == node)
         self._harm.on_omitted(self._omissions[key], core, message, record.at_us)
 
     def _note_passed(self, node: str, duty: str, message: Message) -> None:

@@ -316,6 +316,8 @@ def test_a_saved_run_names_the_failed_invariant(tmp_path: Any, monkeypatch: Any)
 
 
 def test_a_filter_of_the_context_counts_under_python_3_14(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert advisories._is_error_by_name(Untested)  # as this suite's settings say
-    monkeypatch.setattr(warnings, "_get_filters", list, raising=False)
-    assert not advisories._is_error_by_name(Untested)
+    of_context = [("error", None, Warning, None, 0)]
+    with monkeypatch.context() as patched:
+        patched.setattr(warnings, "_get_filters", lambda: of_context, raising=False)
+        advisories.exempt_from_blanket_errors()
+    assert ("always", None, Untested, None, 0) in of_context
