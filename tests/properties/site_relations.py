@@ -343,7 +343,7 @@ def no_time_counts_twice(trial: Trial) -> Iterator[str]:
     told = Spans.merged(
         (period.from_us, period.until_us)
         for period in service.periods
-        if period.state == "no-quorum" or period.reason.kind == "clients-cut-off"
+        if period.state in ("no-quorum", "no-leader") or period.reason.kind == "clients-cut-off"
     )
     for client in service.clients:
         waits = [wait[1:] for wait in facts.waits(trial.end_us) if wait[0] == client.id]
@@ -473,7 +473,8 @@ def harmless_fault_leaves_recovery(trial: Trial) -> Iterator[str]:
         return
     longest = max(outages, key=lambda outage: outage.length_us)
     lost = longest.origin
-    if lost.state != "no-quorum" or lost.length_us < 2 * MINUTE or not longest.is_over:
+    is_halt = lost.state in ("no-quorum", "no-leader")
+    if not is_halt or lost.length_us < 2 * MINUTE or not longest.is_over:
         return
     middle_s = (lost.from_us + lost.until_us) // 2 // SECOND
     node = trial.market["validators"][-1]["id"]

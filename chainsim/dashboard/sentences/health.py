@@ -86,6 +86,9 @@ def judge(scene: Scene) -> tuple[Health, str]:
     since = _since(scene, min(until_us, scene.now_us))
     count, spare = len(scene.margin.taking_part), scene.margin.more - 1
     who = f"all {count} validators take" if count > 1 else "the only validator takes"
+    if len(scene.committee.leaders) == 1 and count > 1:
+        sole_leader = names_of(scene, scene.committee.leaders)
+        return Health.HEALTHY, f"{since}: {who} part; only {sole_leader} may lead."
     return Health.HEALTHY, f"{since}: {who} part; {spare or 'none'} can be spared."
 
 

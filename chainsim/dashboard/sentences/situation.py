@@ -76,6 +76,8 @@ def leader(scene: Scene) -> str:
 
 def _takeover(scene: Scene) -> str:
     """Says when and why the leader took over; empty if no view change made it the leader."""
+    if len(scene.committee.leaders) == 1:
+        return ""
     model, clock = scene.model, scene.info.clock
     place = (scene.committee.epoch, scene.view, scene.primary)
     for change in reversed(model.view_changes):

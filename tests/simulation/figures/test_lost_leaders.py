@@ -100,6 +100,8 @@ def test_the_margin_counts_the_leaders_that_are_left():
 
 def test_the_dashboard_names_the_missing_leader():
     app = App(live(scenario_of(CRASH + '; at = "100ms"')), 1_000)
+    until(app.run, 90_000)
+    assert label(screen(app, 80, 24), "HEALTHY").endswith("only v1 may lead.")
     until(app.run, 900_000)
     shown = screen(app, 80, 24)
     assert label(shown, "STOPPED").endswith("there is no leader without v1 (down).")
