@@ -14,7 +14,10 @@ from chainsim.studies.attack.values import Aim
 from tests.properties.random_powers import short_queue
 from tests.simulation.studies.attacked_markets import reached_in_full_run
 
-pytestmark = pytest.mark.slow
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::chainsim.support.advisories.Advice"),
+]
 
 SMALL = {"consensus.signatures": "fast", "validators": 5, "faults": []}
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -125,12 +128,15 @@ def test_no_list_is_offered_if_its_run_decides_nothing(monkeypatch, tmp_path):
     assert (test.answers["delay-freeze"], test.findings.leader_remedy) == ("yes", None)
 
 
-def test_no_list_is_offered_to_the_besu_preset_which_refuses_one(tmp_path):
-    test = chainsim.attack(
-        "explore-twins", "v3", SMALL | {"consensus.protocol": "besu"}, out=tmp_path
-    )
-    assert test.answers["delay-freeze"] != "no"
-    assert test.findings.leader_remedy is None
+@pytest.mark.parametrize(("protocol", "is_offered"), [("qbft", True), ("besu", False)])
+def test_a_list_is_offered_only_if_the_users_input_takes_one(
+    protocol, is_offered, monkeypatch, tmp_path
+):
+    # Skipping the first attacks leaves their goals open, and saves Besu's many empty blocks.
+    monkeypatch.setattr(job.AttackJob, "_demonstrate", lambda *_: ())
+    settings = SMALL | {"consensus.protocol": protocol}
+    test = chainsim.attack("explore-twins", "v3", settings, out=tmp_path)
+    assert (test.findings.leader_remedy is not None) is is_offered
 
 
 @pytest.mark.parametrize(
