@@ -401,7 +401,7 @@ def declaration_of(name: str) -> Declaration:
 
 def has_own_leader_rule(declared: Declaration) -> bool:
     """Whether a variant of PBFT or QBFT declares another order of leaders than the shipped one."""
-    is_variant = bool(declared.family) or declared.specified or declared.qbft_rules
+    is_variant = declared.family in ("pbft", "qbft") or declared.specified or declared.qbft_rules
     return is_variant and declared.leader is not _shipped_rule(declared)
 
 
