@@ -103,11 +103,14 @@ def _known_names(wrong: str, names: list[str]) -> str:
 def typing_hint(wrong: str, known: Iterable[str]) -> str:
     """A hint such as ``; did you mean "mof"?`` if ``wrong`` misspells a name; otherwise "".
 
-    This is the only source of such hints. It requires that exactly one name is at most one typing
-    error away, because users follow a hint, and a looser match can mean the opposite: ``revoke``
-    for ``revive``, ``max_`` for ``min_``, or ``countries`` for ``barred_countries``.
+    This is the only source of such hints. It requires that exactly one name is one typing error
+    away or has another ending, because users follow a hint, and a looser match can mean the
+    opposite: ``revoke`` for ``revive``, ``max_`` for ``min_``, or ``countries`` for
+    ``barred_countries``.
     """
-    near = sorted(name for name in known if is_mistyped(wrong, name))
+    names = sorted(known)
+    near = [name for name in names if is_mistyped(wrong, name)]
+    near = near or [name for name in names if _has_other_ending(wrong, name)]
     same = [name for name in near if _spelling(name) == _spelling(wrong)]
     candidates = same or near
     if len(set(map(_spelling, candidates))) != 1:
@@ -127,6 +130,16 @@ def is_mistyped(wrong: str, right: str) -> bool:
     wrong, right = wrong[shared:], right[shared:]
     swapped = wrong[:2][::-1] + wrong[2:]
     return right in (wrong[1:], swapped) or right[1:] in (wrong, wrong[1:])
+
+
+def _has_other_ending(wrong: str, right: str) -> bool:
+    """Whether ``wrong`` is ``right`` in the other grammatical number, such as ``currency`` for
+    ``currencies``, or a long name that lacks the end of its last word."""
+    wrong, right = _spelling(wrong), _spelling(right)
+    if wrong.removesuffix("y") + "ies" == right or right.removesuffix("y") + "ies" == wrong:
+        return True
+    missing = right.removeprefix(wrong)
+    return right.startswith(wrong) and " " not in missing and 3 * len(missing) <= len(wrong)
 
 
 def _shared_length(first: str, second: str) -> int:

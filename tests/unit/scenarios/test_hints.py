@@ -13,6 +13,9 @@ from scenarios.errors import did_you_mean, typing_hint
         ("countires", ["countries", "country"], "countries"),
         ("duraton", ["duration"], "duration"),
         ("Max Holder", ["max_holders"], "max_holders"),
+        ("currency", ["currencies", "country"], "currencies"),
+        ("cities", ["city"], "city"),
+        ("view_change_time", ["view_change_timeout", "request_timeout"], "view_change_timeout"),
         ("NODE", ["node", "nodes"], "node"),
     ],
 )
@@ -26,6 +29,8 @@ def test_one_typing_error_gets_a_hint(wrong, known, meant):
         ("barred_countries", ["countries"]),
         ("sender", ["from", "node"]),
         ("min_holders", ["max_holders"]),
+        ("time", ["timeout"]),
+        ("max_holders_per", ["max_holders_per_id"]),
         ("unfreeze", ["freeze"]),
         ("bank-c", ["bank-a", "bank-b"]),
         ("to", ["so"]),
