@@ -126,6 +126,8 @@ class Cast(msgspec.Struct, frozen=True):
     """The source of the message types and milestones that faults may name."""
     firms: tuple[str, ...] = ()
     """Validators that have a licence, or may be given one, so that it can be revoked."""
+    listed_leaders: tuple[str, ...] = ()
+    """The ids in ``consensus.leaders``; empty if all may lead."""
 
 
 def cast_of(scenario: Scenario) -> Cast:
@@ -141,6 +143,7 @@ def cast_of(scenario: Scenario) -> Cast:
         timeout_us=max(consensus.request_timeout, consensus.view_change_timeout),
         protocol=declaration_of(consensus.protocol),
         firms=_firms(scenario) if has_assets(scenario) else (),
+        listed_leaders=committee.listed_leaders,
     )
 
 

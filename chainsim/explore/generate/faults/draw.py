@@ -130,7 +130,7 @@ class Draw:
         """Mark a random validator as Byzantine, preferring ``among``, and count it against f.
         Returns a fault's ``node`` field."""
         clean = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
-        honest_leaders = {id_ for id_ in clean if id_ in self.cast.leaders}
+        honest_leaders = {id_ for id_ in clean if id_ in self.cast.listed_leaders}
         if len(honest_leaders) == 1:  # the fault budget would refuse to corrupt the last one
             clean = [id_ for id_ in clean if id_ not in honest_leaders] or clean
         clean = [id_ for id_ in clean if id_ in among] or clean
