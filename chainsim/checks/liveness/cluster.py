@@ -20,6 +20,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
 from consensus.messages import Batch
+from consensus.protocol import has_own_leader_rule
 from consensus.types import NodeId, Sequence, View
 from scenarios.faults.clock import CLOCK_FAULTS
 
@@ -69,6 +70,7 @@ class ClusterState:
             context.clients,
             context.client_settings,
             gossip=context.conduct.relays,
+            own_order=context.protocol.leader_of if has_own_leader_rule(context.protocol) else None,
             entry_nodes=self.requests.entry_nodes,
         )
         self.bounds: Final = Bounds(context)

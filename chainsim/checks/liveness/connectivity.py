@@ -7,15 +7,19 @@ the links between them. With gossip, a path through other members replaces a lin
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import starmap
 from typing import Final, NamedTuple
 
 from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import outside, unbridged
 from chainsim.trace.records import Disqualified, Hindered, NodeChanged
-from consensus.types import Committee, NodeId
+from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import Clients
+
+OWN_ROTATIONS: Final = 16
+"""The views of a variant's own order that are examined, per member. Such an order may give a leader
+several views in a row, and need not repeat."""
 
 _Link = tuple[NodeId, NodeId]
 
@@ -42,10 +46,13 @@ class Connectivity:
         client_settings: Clients | None = None,
         *,
         gossip: bool = False,
+        own_order: Callable[[Committee, View], NodeId] | None = None,
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
         self._entry_nodes: Final = entry_nodes
         self._gossip: Final = gossip
+        self._own_order: Final = own_order
+        """A variant's leader of each view; None if the leaders rotate as usual."""
         self.committee = committee
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
@@ -286,11 +293,20 @@ class Connectivity:
         return not members.isdisjoint(self.committee.leaders)
 
     def _failed_leaders(self, members: Collection[NodeId]) -> int:
+        """The most consecutive views whose leaders are not among ``members``."""
+        turns = self._turns()
         longest = run = 0
-        for node in self.committee.leaders * 2:
+        for node in turns:
             run = 0 if node in members else run + 1
             longest = max(longest, run)
-        return min(longest, len(self.committee.leaders))
+        return longest if longest < len(turns) else len(self.committee.leaders)
+
+    def _turns(self) -> Sequence[NodeId]:
+        """The leaders of the first views. Two rotations show every run of the usual order."""
+        committee = self.committee
+        if self._own_order is None:
+            return committee.leaders * 2
+        return [self._own_order(committee, view) for view in range(OWN_ROTATIONS * committee.n)]
 
 
 def _link(one: NodeId, other: NodeId) -> _Link:

@@ -179,6 +179,22 @@ def test_the_specification_accepts_other_leaders(own_order):
     assert check.judged
 
 
+def test_the_progress_bound_counts_every_view_of_a_failed_leader():
+    protocol = variant(
+        Pbft,
+        "Patient",
+        leader=lambda committee, view, _: committee.primary(view // 3),
+        follows_leader=True,
+    )
+    c = cluster(7, protocol=protocol)
+    c.crash("r0")
+    c.crash("r1")
+    c.submit("payment")
+    c.run_until("final", within="5m")
+    assert c.leader == "r2"
+    c.check()
+
+
 def test_the_checks_follow_an_order_that_the_variant_implements_itself():
     class OwnCore(QbftCore):
         def proposer_in(self, view):
