@@ -34,7 +34,8 @@ def without_lost_leaders(scenario: Scenario) -> Scenario:
     """The scenario without the listed leaders that are no longer among its nodes and parties."""
     if not scenario.consensus.leaders:
         return scenario
-    known = {each.id for each in (*all_ledger_nodes(scenario), *merged(scenario).parties)}
+    known = {node.id for node in all_ledger_nodes(scenario)}
+    known |= {party.id for party in merged(scenario).parties}
     return with_leaders(scenario, tuple(id_ for id_ in listed_leaders(scenario) if id_ in known))
 
 
