@@ -106,7 +106,9 @@ class RoundRules(Rules):
         # or after a pause. After a restart, the round is unknown until it changes.
         if not cluster.connectivity.since_us(node) < state.view_us < record.at_us:
             return
-        members = cluster.epochs.at(state.height + 1).ids
+        # After the last block of an epoch, a validator keeps the old members until it enters the
+        # next epoch, which takes a stable checkpoint.
+        members = cluster.epochs.of(state.epoch).ids
         if omitted := [id_ for id_ in members if id_ != node and id_ not in record.to]:
             what = (
                 f"forwarded a request in round {state.view}, but not to {names(omitted)}; after "
