@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.base import Check, Text, one
+from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Signed
@@ -30,6 +31,7 @@ class Quorums(Rules):
         super().listen(recorder)
         recorder.subscribe(NodeChanged, self._on_process)
         recorder.subscribe(Signed, self._on_vote, (Checkpoint.TYPE,))
+        subscribe_to_held_votes(recorder, self._context, self._on_vote, (Checkpoint.TYPE,))
         recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         recorder.subscribe(Reached, self._on_transfer, ("state-transfer-started",))
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from chainsim.checks.base import Check, Text, one, short
 from chainsim.checks.context import CheckContext
+from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Agreed, Executed, NodeChanged, Record, Signed
@@ -22,7 +23,8 @@ class TrueVotes(Check):
 
     Exempt are the executing validator's own vote, which may still await an fsync, and signers that
     have crashed, possibly between writing and sending. A lone member has no peer to send to: it
-    casts its vote by executing the block, and others get the vote in the certificate.
+    casts its vote by executing the block, and others get the vote in the certificate. A vote that
+    a variant holds back can reach them in the same way (``held_votes``).
     """
 
     name = "true-votes"
@@ -48,6 +50,7 @@ class TrueVotes(Check):
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
+        subscribe_to_held_votes(recorder, self.context, self.on_record, self.names)
         if self.context.lossless:
             self._quorums.listen(recorder)
 

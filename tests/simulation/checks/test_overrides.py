@@ -386,6 +386,28 @@ def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, overr
         assert run_scenario(drawn(base, "random", model_of(base), seed)).found == ()
 
 
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+def test_state_proof_that_one_validator_withholds_is_only_advice(monkeypatch, protocol):
+    """The others help a lagging validator. If they withhold it too, it stays behind."""
+
+    def lagging_cluster(withholder):
+        monkeypatch.setattr(Overriding, "PLAN", (withholds, "state-proof", withholder))
+        settings = {"consensus.checkpoint_interval": 2, "consensus.window": 4}
+        c = cluster(4, protocol=protocol, settings=settings)
+        with c.isolate("r3"):
+            for label in "abcdefgh":
+                pay(c, label)
+        c.run_for("60s")
+        return c
+
+    c = lagging_cluster("r1")
+    assert c.replica("r3").executed == c.replica("r0").executed
+    with pytest.warns(Advice, match="r1 signed a STATE-PROOF"):
+        c.check()
+    findings = [each for check in lagging_cluster("").result().checks for each in check.findings]
+    assert ("r3", Failure.LAGGARD) in {(each.node, each.category) for each in findings}
+
+
 def test_find_of_release_0_17_0_fails_without_harm_until_the_message_is_passed_on(monkeypatch):
     """That release saved and shrank the file, for a variant that discards every STATUS."""
     path = Path(__file__).with_name("discarded-status-find.toml")
@@ -394,6 +416,24 @@ def test_find_of_release_0_17_0_fails_without_harm_until_the_message_is_passed_o
     monkeypatch.setattr(Overriding, "PLAN", (discards, "status", "v2"))
     assert [found.category for found in run_scenario(find).found] == [Failure.LAPSE]
     assert run_scenario(replace(find, as_release=None)).found == ()
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize("kind", ["checkpoint", "commit"])
+def test_held_vote_that_travels_in_a_proof_is_a_true_vote(monkeypatch, protocol, kind):
+    """Only r0 has a quorum, with its own vote. The others learn the result from its proof."""
+    monkeypatch.setattr(Overriding, "PLAN", (withholds, kind, "r0"))
+
+    def is_true(settings):
+        c = cluster(4, protocol=protocol, settings={"consensus.checkpoint_interval": 1, **settings})
+        with c.isolate("r3"):
+            pay(c, "a")
+            c.change_view()
+            c.run_for("3s")
+        return next(check.ok for check in c.result().checks if check.name == "true-votes")
+
+    assert is_true({})
+    assert not is_true({"as_release": "0.17.0"})
 
 
 class VotesTwice(Attack):

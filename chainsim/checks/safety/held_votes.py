@@ -1,0 +1,51 @@
+"""The votes that a variant's replica has signed, but that its own ``handle`` holds back.
+
+The trace shows a vote when it leaves. But the replica counts its own vote at once, and can pass it
+on inside a certificate or a checkpoint's proof. So a vote that is held back has been cast all the
+same. Whether the delay does harm is a matter of liveness (``liveness.omissions``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+
+from chainsim.checks.context import CheckContext
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Signed, VariantHandled
+from consensus.effects import Broadcast, Effect, Send
+from consensus.events import Event
+from consensus.messages import Checkpoint, Proposal, Vote
+
+
+def subscribe_to_held_votes(
+    recorder: Recorder,
+    context: CheckContext,
+    on_vote: Callable[[Signed], None],
+    types: Collection[str],
+) -> None:
+    """Call ``on_vote`` for each vote of these types that is held back, as if it had been sent."""
+
+    def on_handled(record: VariantHandled) -> None:
+        sent = _votes_in(record.effects)
+        for vote in _votes_in(record.shipped):
+            if vote.sender == record.node and vote.TYPE in types and vote not in sent:
+                view, sequence = vote.slot()
+                on_vote(
+                    Signed(
+                        record.at_us,
+                        vote.sender,
+                        vote.TYPE,
+                        vote.epoch,
+                        view,
+                        sequence,
+                        vote.digest,
+                    )
+                )
+
+    if not context.fails_harmless_omissions:
+        recorder.subscribe(VariantHandled, on_handled)
+
+
+def _votes_in(steps: Iterable[Event | Effect]) -> list[Proposal | Vote | Checkpoint]:
+    messages = (step.message for step in steps if isinstance(step, Send | Broadcast))
+    return [message for message in messages if isinstance(message, Proposal | Vote | Checkpoint)]
