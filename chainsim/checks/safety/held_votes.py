@@ -14,7 +14,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Signed, VariantHandled
 from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Event
-from consensus.messages import Checkpoint, Proposal, Vote
+from consensus.messages import Checkpoint, Message, Proposal, Vote
 
 
 def subscribe_to_held_votes(
@@ -26,26 +26,24 @@ def subscribe_to_held_votes(
     """Call ``on_vote`` for each vote of these types that is held back, as if it had been sent."""
 
     def on_handled(record: VariantHandled) -> None:
-        sent = _votes_in(record.effects)
-        for vote in _votes_in(record.shipped):
-            if vote.sender == record.node and vote.TYPE in types and vote not in sent:
-                view, sequence = vote.slot()
-                on_vote(
-                    Signed(
-                        record.at_us,
-                        vote.sender,
-                        vote.TYPE,
-                        vote.epoch,
-                        view,
-                        sequence,
-                        vote.digest,
-                    )
-                )
+        sent = _messages_in(record.effects)
+        for message in _messages_in(record.shipped):
+            if message.sender == record.node and message.TYPE in types and message not in sent:
+                on_vote(_signed(record.at_us, message))
 
     if not context.fails_harmless_omissions:
         recorder.subscribe(VariantHandled, on_handled)
 
 
-def _votes_in(steps: Iterable[Event | Effect]) -> list[Proposal | Vote | Checkpoint]:
-    messages = (step.message for step in steps if isinstance(step, Send | Broadcast))
-    return [message for message in messages if isinstance(message, Proposal | Vote | Checkpoint)]
+def _messages_in(steps: Iterable[Event | Effect]) -> list[Message]:
+    return [step.message for step in steps if isinstance(step, Send | Broadcast)]
+
+
+def _signed(at_us: int, message: Message) -> Signed:
+    """The record that a message gets when it leaves."""
+    view, sequence = message.slot()
+    if isinstance(message, Proposal | Vote | Checkpoint):
+        digest = message.digest
+    else:
+        digest = message.digest_bytes
+    return Signed(at_us, message.sender, message.TYPE, message.epoch, view, sequence, digest)

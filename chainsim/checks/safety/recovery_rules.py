@@ -10,6 +10,7 @@ from collections import defaultdict
 from typing import Final, cast
 
 from chainsim.checks.base import Check, Text, one
+from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.promises import broken
 from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
@@ -175,11 +176,14 @@ class DurableRounds(DurableState):
         """The highest block that each validator ever executed. If it loses that block, it need not
         remember its votes for it: it signs nothing there again (QBFT rule 13)."""
         self._accepted: Final[dict[NodeId, tuple[Sequence, View, Digest]]] = {}
+        self._held: Final[set[tuple[NodeId, str, _Round]]] = set()
+        """The messages that a variant signed in order but held back. They may leave late."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         recorder.subscribe(Sent, self._on_status, (Status.TYPE,))
         recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
+        subscribe_to_held_votes(recorder, self._context, self._on_held, self._check.names)
 
     def signed(self, record: Signed) -> None:
         super().signed(record)
@@ -194,15 +198,20 @@ class DurableRounds(DurableState):
         super()._on_executed(record)
         self._decided[record.node] = max(self._decided[record.node], record.sequence)
 
+    def _on_held(self, record: Signed) -> None:
+        now = (record.epoch, record.sequence, record.view)
+        if record.node not in self._latest or now >= self._latest[record.node][0]:
+            self._held.add((record.node, record.type, now))
+
     def _in_order(self, record: Signed) -> None:
         now = (record.epoch, record.sequence, record.view)
         latest, types = self._latest.get(record.node, (now, set()))
-        if now < latest:
+        if now >= latest:
+            self._latest[record.node] = now, {record.type, *(types if now == latest else ())}
+        elif (record.node, record.type, now) not in self._held:
             what = Text("signed {} in view {} ", one(record.type), record.view)
             what += Text("after it had reached view {} of height {}", latest[2], latest[1])
             self._check.fail_at(record, what, "past-round")
-        else:
-            self._latest[record.node] = now, {record.type, *(types if now == latest else ())}
 
     def _is_bound(self, node: NodeId) -> bool:
         """Whether a validator has signed something that it must remember. It was honest then, but

@@ -436,6 +436,30 @@ def test_held_vote_that_travels_in_a_proof_is_a_true_vote(monkeypatch, protocol,
     assert not is_true({"as_release": "0.17.0"})
 
 
+def holds_until_next_block(replica, event, shipped, kind):
+    """Sends a message only after its PREPARE for the next block."""
+    effects = []
+    for effect in shipped(event):
+        if isinstance(effect, Broadcast) and is_message(effect, kind):
+            replica.kept.append(effect)
+            continue
+        effects.append(effect)
+        if is_message(effect, "prepare"):
+            effects += replica.kept
+            replica.kept = []
+    return effects
+
+
+@pytest.mark.parametrize(("settings", "is_ok"), [({}, True), ({"as_release": "0.17.0"}, False)])
+def test_vote_that_leaves_late_was_not_signed_in_a_past_round(monkeypatch, settings, is_ok):
+    monkeypatch.setattr(Overriding, "PLAN", (holds_until_next_block, "commit", "r3"))
+    c = cluster(4, protocol=QbftVariant, settings=settings)
+    for label in "ab":
+        pay(c, label)
+    (check,) = (check for check in c.result().checks if check.name == "one-signed-digest")
+    assert check.ok == is_ok
+
+
 class VotesTwice(Attack):
     def on_send(self, to, message):
         self.send(to, message)
