@@ -405,6 +405,12 @@ def has_own_leader_rule(declared: Declaration) -> bool:
     return is_variant and declared.leader is not _shipped_rule(declared)
 
 
+def follows_own_order(declared: Declaration) -> bool:
+    """Whether a variant opted in to its own order of leaders. A model that assumes the usual
+    rotation doesn't hold for it, since such an order may repeat or skip validators."""
+    return declared.follows_leader and has_own_leader_rule(declared)
+
+
 def _shipped_rule(declared: Declaration) -> LeaderRule:
     family = "qbft" if declared.qbft_rules or declared.family == "qbft" else "pbft"
     return cast(Declaration, built_in_declaration(family)).leader

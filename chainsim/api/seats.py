@@ -25,6 +25,7 @@ from chainsim.results.wording.downtime import NO_LEADER, cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
+from consensus.protocol import follows_own_order
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
@@ -45,6 +46,11 @@ class Seats(GivesHints):
     ) -> None:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
         require_correct_quorum(scenario, "seats")
+        if follows_own_order(declared(scenario)):
+            raise Refused(
+                f"seats assumes that leaders take turns, but {scenario.consensus.protocol} has its "
+                "own order (follows_leader); use run with a crash fault, or a shipped protocol"
+            )
         current, times = seats(scenario), scenario.reliability
         changed = _changed(scenario, add, remove, move)
         self._scenario: Final = scenario

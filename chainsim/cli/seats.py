@@ -52,6 +52,7 @@ def command(
 def _show(scenario: Scenario, found: Seats) -> None:
     from chainsim.report.terminal.downtime import assumptions_view, downtime_view
     from chainsim.report.terminal.seats import committee_view, placement_warning
+    from chainsim.results.figures.validators.coalitions import leaders_among
 
     console = output.console()
     for name, members in found.sets.items():
@@ -62,6 +63,7 @@ def _show(scenario: Scenario, found: Seats) -> None:
         if warning := placement_warning(members, found.fault_bound):
             console.print(warning, style="yellow")
         if found.downtime:
-            console.print(downtime_view(found.downtime[name]))
+            leaders = leaders_among(scenario, (member.id for member in members))
+            console.print(downtime_view(found.downtime[name], len(leaders)))
     if found.downtime:
         console.print(assumptions_view(found.downtime.values()))

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.figures.downtime.leaderless import leaderless_hours
+from chainsim.results.figures.downtime.leaderless import fully_led_hours, leaderless_hours
 from chainsim.results.figures.downtime.leaders import LeaderFailure, leader_failures
 from chainsim.results.figures.downtime.model import units_of
 from chainsim.results.figures.downtime.yearly import (
@@ -107,6 +107,7 @@ def yearly_downtime(
         climbs=climbs,
         standbys=standbys,
         no_leader_hours=no_leader,
+        fully_led_hours=fully_led_hours(ids, leaders, units, halt, standbys),
     )
     whole = replace(whole, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
     if (hours := hours_of(scenario)) is None:

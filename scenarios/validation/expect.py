@@ -7,7 +7,7 @@ from contextlib import suppress
 from math import inf
 
 from consensus.errors import ConfigurationError
-from consensus.protocol import is_withheld
+from consensus.protocol import follows_own_order, is_withheld
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES
@@ -92,6 +92,13 @@ def _placement(scenario: Scenario) -> Iterator[ScenarioError]:
         example = 'reliability.city = { mtbf = "1y", mttr = "8h" }'
         message = f"this limit needs failure and repair times, like {example}"
         yield ScenarioError("expect.max_downtime_per_year", message)
+    limit = expect.with_advisory().max_downtime_per_year
+    if limit is not None and follows_own_order(declared(scenario)):
+        yield ScenarioError(
+            "expect.max_downtime_per_year",
+            "this limit assumes that leaders take turns, but the protocol has its own order "
+            "(follows_leader); remove the limit, or use a shipped protocol",
+        )
 
 
 def placement_warnings(scenario: Scenario) -> Iterator[str]:

@@ -8,13 +8,20 @@ from scenarios.errors import AdviceText
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.seats import planned_committees
 from scenarios.schema import Scenario
+from scenarios.support.short_lists import listed
 
 
 def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
-    """Advise once if f or fewer validators may lead, in the first set or in a planned one."""
+    """Advise once if f or fewer validators may lead, in the first set or in a planned one, and
+    if the list names none of the first validators."""
     if not scenario.consensus.leaders:
         return
     first = keyless_committee(scenario)
+    if set(first.listed_leaders).isdisjoint(first.ids):
+        yield AdviceText(
+            "consensus.leaders: the list names none of the first validators, so all may lead "
+            f"until a listed one is admitted; list some of {listed(first.ids)}"
+        )
     for planned in planned_committees(scenario):
         committee = first.keyless_successor(0, planned.members)
         leaders = committee.leaders

@@ -102,18 +102,29 @@ def _failed(checks) -> tuple[CheckResult, ...]:
     return tuple(check for check in checks if not check.ok)
 
 
+def _lasting_halts(scenario: Scenario) -> list[str]:
+    """The categories of the stalls that the scenario's permanent crashes must cause."""
+    crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
+    dead = {id_ for crash in crashes for id_ in crash.selectors()}
+    halts = ["no-quorum"] if ends_without_quorum(scenario) else []
+    if scenario.consensus.leaders and dead.issuperset(scenario.consensus.leaders):
+        halts.append("no-leader")
+    return halts
+
+
 def alarms(scenario: Scenario, outcome: Run) -> list[str]:
     """One line for each difference from the correct verdict, as ``class: detail``."""
-    no_quorum = ends_without_quorum(scenario)
+    halts = _lasting_halts(scenario)
     lines = []
     for check in outcome.failed:
-        wrong = [f for f in check.findings if not (no_quorum and f.category == "no-quorum")]
+        wrong = [f for f in check.findings if f.category not in halts]
         if wrong:
             lines.append(f"{check.name}/{wrong[0].category}".rstrip("/") + f": {wrong[0]}")
     if lines or outcome.exit_code is None:
         return lines
-    if no_quorum and outcome.exit_code != ExitCode.LIVENESS:
-        return [f"wrong-verdict: ends without a quorum, but exits {outcome.exit_code}"]
-    if not no_quorum and outcome.exit_code != ExitCode.OK:
+    if halts and outcome.exit_code != ExitCode.LIVENESS:
+        missing = halts[0].removeprefix("no-")
+        return [f"wrong-verdict: ends without a {missing}, but exits {outcome.exit_code}"]
+    if not halts and outcome.exit_code != ExitCode.OK:
         return [f"wrong-verdict: is safe and live, but exits {outcome.exit_code}"]
     return []

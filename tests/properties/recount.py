@@ -32,8 +32,8 @@ HOUR = 3600 * SECOND
 UNITS = {"us": 1, "ms": 1000, "s": SECOND, "m": 60 * SECOND, "h": HOUR, "d": 24 * HOUR}
 STOPPING = ("crash", "restart", "pause", "late-start")
 CUTTING = ("partition", "isolate", "flapping")
-BORROWED = ("changing-leader", "stalled", "saturated")
-DOWN = ("no-quorum", "changing-leader", "stalled")
+BORROWED = ("changing-leader", "stalled", "saturated", "no-leader")
+DOWN = ("no-quorum", "no-leader", "changing-leader", "stalled")
 CALLED = "view-change-started"
 RANKS = {"p50": 50, "p99": 99, "max": 100}
 RECORDS = ("held", "offered", "submitted", "final", "refused", "node", "fault", "reached")
@@ -117,7 +117,7 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     gaps = _gaps(scenario, requests, stopped, cuts, end_us)
     new_leaders = _new_leaders(scenario, records, gaps)
     # Earlier periods win. A stall may have a new view too, but has another cause.
-    known = [it for it in borrowed if it.state == "stalled"] + new_leaders
+    known = [it for it in borrowed if it.state in ("no-leader", "stalled")] + new_leaders
     known += [it for it in borrowed if _is_plausible(it, records)]
     states = _states(no_quorum, known, horizon_us)
     steady = [it for it in records if it.get("kind") != "flapping"]

@@ -6,7 +6,7 @@ from math import expm1, prod
 import pytest
 
 import chainsim
-from chainsim.results.figures.downtime.leaderless import leaderless_hours
+from chainsim.results.figures.downtime.leaderless import fully_led_hours, leaderless_hours
 from chainsim.results.figures.downtime.model import Unit
 from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from scenarios.support.rng import Stream
@@ -94,3 +94,12 @@ def test_failovers_follow_the_order_of_the_list(protocol):
     # The second failed leader costs another time-out of two seconds, at least.
     assert adjacent[2] > adjacent[1] + 1_900_000 > 3_900_000
     assert failovers(["v0"]) == {}
+
+
+@pytest.mark.parametrize("leaders", ["a", "abc", "abcde"])
+def test_only_a_failed_validator_that_may_lead_degrades_the_service(leaders):
+    ids = "abcde"
+    units = [Unit("validator", id_, 99 * HOUR, HOUR, (id_,)) for id_ in ids]
+    # Four are a quorum: either all are up, or one that may not lead is down.
+    expected = 0.99**5 + (5 - len(leaders)) * 0.01 * 0.99**4
+    assert fully_led_hours(ids, leaders, units, 2, {}) == pytest.approx(YEAR * expected)

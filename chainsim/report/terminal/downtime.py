@@ -26,8 +26,9 @@ MIN_LISTED: Final = 3
 MAX_RATES: Final = 6
 
 
-def downtime_view(downtime: Downtime) -> RenderableType:
-    """Renders the expected downtime per year, split into lost quorum and leader failover."""
+def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
+    """Renders the expected downtime per year, split into lost quorum and leader failover.
+    ``leader_count`` is the number of validators that may lead."""
     table = grid("what", ">time", "detail", header=False)
     table.columns[0].no_wrap = table.columns[1].no_wrap = True
     total = length(downtime.hours_per_year)
@@ -43,7 +44,7 @@ def downtime_view(downtime: Downtime) -> RenderableType:
         table.add_row("  no leader", length(hours), "a quorum is up, but none of it may lead")
     if hours := downtime.recovery_hours_per_year:
         table.add_row("  recovery", length(hours), "estimate; until round timers meet again")
-    for row in _failover_rows(downtime):
+    for row in _failover_rows(downtime, leader_count):
         table.add_row(*row)
     for row in _entry_rows(downtime.entry_nodes or ()):
         table.add_row(*row)
@@ -89,7 +90,7 @@ def _share(part: float, whole: float) -> str:
     return f"    {percent:>3} %"
 
 
-def _failover_rows(downtime: Downtime) -> Iterator[tuple[str, str, str]]:
+def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str, str, str]]:
     hours, problem = downtime.failover_hours_per_year, downtime.failover_problem
     if hours is None:
         yield "  failover", "unknown", problem
@@ -110,7 +111,10 @@ def _failover_rows(downtime: Downtime) -> Iterator[tuple[str, str, str]]:
             ),
         )
     if downtime.rotating_leader:
-        detail = "not in the total: a validator is down, and the gap recurs at each of its turns"
+        detail = (
+            "not in the total: a validator that may lead is down, and the gap recurs at each of "
+            f"its turns, which is 1 turn in {leader_count}"
+        )
         yield "degraded per year", length(downtime.degraded_hours_per_year), detail
 
 

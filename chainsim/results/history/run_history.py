@@ -221,6 +221,15 @@ class History:
         return sum(bool(change.entered) for change in self.view_changes.values())
 
     @property
+    def views_with_same_leader(self) -> int:
+        """The number of entered views whose leader also led just before, as after its restart."""
+        return sum(
+            change.primary == self.leader_before(change.entered_us)
+            for change in self.view_changes.values()
+            if change.entered_us is not None
+        )
+
+    @property
     def views_attempted(self) -> int:
         """The number of new views that were entered, or that an honest validator asked for."""
         asked = {

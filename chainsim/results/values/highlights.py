@@ -247,6 +247,9 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     holding. Unset without any, without a run to compare with, and up to release 0.15.0."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """The limits on holders that are exceeded at the end; unset if there is none."""
+    leader_kept: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of view changes after which the same validator led as before. Unset if there was
+    none, and up to release 0.17.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

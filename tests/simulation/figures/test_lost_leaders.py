@@ -4,15 +4,20 @@ from pathlib import Path
 
 import pytest
 
-from chainsim import vary
+from chainsim import seats, vary
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.margin import margin
 from chainsim.report.replay.observed import recorded_requests
+from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.summary.validator_rows import leader_rows, outage_rows
 from chainsim.runs.recorded import run_recorded
+from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.support.exit_codes import Refused
+from consensus.pbft.replica import Replica
 from scenarios.errors import AdviceText
-from scenarios.loader import load_text
+from scenarios.loader import ScenarioErrors, load_text
 from scenarios.warning.few_leaders import few_leaders_advice
+from tests.simulation.consensus.test_leaders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.dashboard.support import label, live, screen, until
@@ -166,3 +171,35 @@ def test_screening_an_outage_of_the_sole_leader_gives_the_amounts_of_full_runs(p
         harms.append(amounts)
     assert harms[0] == harms[1]
     assert sorted(harms[0].values()) == [0, 17_100]
+
+
+def test_a_list_without_a_first_validator_is_told_as_not_in_force(tmp_path):
+    text = DAY.replace("consensus.", 'consensus.leaders = ["a"]\nconsensus.', 1)
+    scenario = load_text(text)
+    (advice,) = few_leaders_advice(scenario)
+    assert "names none of the first validators, so all may lead" in advice
+    (row,) = leader_rows(run_recorded(scenario, tmp_path, "milestones"))
+    assert row.text == "all could lead, as the first validators included none of the list (a)"
+
+
+@pytest.mark.parametrize(("outage", "is_replaced"), [("4s", False), ("1h", True)])
+def test_a_failover_needs_another_leader(tmp_path, outage, is_replaced):
+    protocol = variant(Replica, "Twice", leader=two_views_each, follows_leader=True)
+    text = BASE.format(n=4) + faults(f'kind = "crash"; node = "v0"; at = "1s"; for = "{outage}"')
+    timeouts = ["consensus.request_timeout=2s", "consensus.view_change_timeout=4s", "duration=20s"]
+    scenario = load_text(text, overrides=[f"consensus.protocol={protocol}", *timeouts])
+    summary = run_recorded(scenario, tmp_path, "milestones")
+    recovery = recovery_of(summary, summary.outcome)
+    assert (recovery.outages, recovery.state, summary.view_changes) == (1, "changing-leader", 1)
+    assert recovery.is_only_failover is is_replaced
+
+
+def test_models_of_the_usual_rotation_refuse_an_order_of_its_own():
+    protocol = variant(Replica, "Reversed", leader=backwards, follows_leader=True)
+    chosen = f"consensus.protocol={protocol}"
+    assert "follows_leader" in obstacle_in(load_text(DAY, overrides=[chosen]))
+    with pytest.raises(Refused, match="follows_leader"):
+        seats(DAY, {"consensus.protocol": protocol})
+    limit = ["expect.max_downtime_per_year=1h", 'reliability.validator={mtbf="99h",mttr="1h"}']
+    with pytest.raises(ScenarioErrors, match="follows_leader"):
+        load_text(DAY, overrides=[chosen, *limit])

@@ -131,6 +131,7 @@ def test_text_names_contributors_assumptions_and_unused_overrides(
     done = chainsim("seats", small, *overrides, COLUMNS="200")
     assert "any 2 validators (most often v2)" in done.stdout
     assert "degraded per year" in done.stdout
+    assert "1 turn in 4" in done.stdout
     assert "No city or owner has failure times." in done.stdout
     assert "Not counted: recovery after a quorum returns" in done.stdout
     assert "reliability.cities.dubai applies to no validator" in done.stderr

@@ -56,7 +56,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     leader_calls: int = 0
     """The changes of the leader that were called for, including those that never completed."""
     is_only_failover: bool = False
-    """Whether each outage was a change of the leader that succeeded."""
+    """Whether each outage was a change of the leader after which another validator led."""
     is_over: bool = True
     """False if the run ends in an outage, or has ``unopened_days``."""
     is_longest_over: bool = True
@@ -152,6 +152,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     completion = (
         summary.highlights.completion if summary.highlights else recorded_completion(summary)
     )
+    leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     is_counted = bool(money.totals) and money.source == "plan"
     may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
@@ -171,7 +172,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over
         and {outage.origin.state for outage in outages} == {"changing-leader"}
-        and summary.view_changes >= len(outages),
+        and summary.view_changes - leader_kept >= len(outages),
         is_over=is_over,
         is_longest_over=longest is None or longest.is_over,
         unopened_days=unopened_days,

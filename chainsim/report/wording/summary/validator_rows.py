@@ -74,9 +74,12 @@ def leader_rows(summary: RunSummary) -> Iterator[Row]:
     """Yield the chain's list of leaders, and each period in which none of them was a validator."""
     if not summary.leaders:
         return
-    text = f"only {names(summary.leaders)} may lead"
-    was_in_force = True
-    for validators in voters_of(summary).sets:
+    listed, sets = names(summary.leaders), voters_of(summary).sets
+    text = f"only {listed} may lead"
+    was_in_force = not sets or not set(summary.leaders).isdisjoint(sets[0].members)
+    if not was_in_force:
+        text = f"all could lead, as the first validators included none of the list ({listed})"
+    for validators in sets:
         is_in_force = not set(summary.leaders).isdisjoint(validators.members)
         since = moment(summary, validators.from_us)
         if was_in_force and not is_in_force:

@@ -1,13 +1,14 @@
-"""The time in which a quorum is up, but every validator that may lead is down.
+"""The time in which a quorum is up, but every validator that may lead is down, or none is.
 
-It exists only if ``consensus.leaders`` lists fewer validators than it takes to lose the quorum. The
-states without a leader are split into cases that don't overlap, by the first outage that stops each
-leader. In each case, the other validators must still be a quorum.
+The former exists only if ``consensus.leaders`` lists fewer validators than it takes to lose the
+quorum. The states without a leader are split into cases that don't overlap, by the first outage
+that stops each leader. In each case, the other validators must still be a quorum.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from math import prod
 
 from chainsim.results.figures.downtime import exact
 from chainsim.results.figures.downtime.model import YEAR_HOURS, Layout, Outage, Unit
@@ -32,6 +33,23 @@ def leaderless_hours(
         for probability, down, undecided in ways:
             if len(down) < halt:
                 share += probability * _keeps_quorum(ids, down, undecided, halt)
+    return share * YEAR_HOURS
+
+
+def fully_led_hours(
+    ids: Sequence[str],
+    leaders: Sequence[str],
+    units: Sequence[Unit],
+    halt: int,
+    standbys: Mapping[str, Standby],
+) -> float:
+    """The expected yearly time in which all ``leaders`` are up, and so is a quorum of ``ids``."""
+    share, leading = 0.0, frozenset(leaders)
+    for case in cases(units, standbys):
+        of_leaders = [each for each in case.outages if leading.intersection(each.validators)]
+        of_others = [each for each in case.outages if leading.isdisjoint(each.validators)]
+        all_up = case.probability.real * prod(1 - outage.down.real for outage in of_leaders)
+        share += all_up * _keeps_quorum(ids, frozenset(), of_others, halt)
     return share * YEAR_HOURS
 
 

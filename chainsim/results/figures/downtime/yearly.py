@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from math import log, prod
+from math import log
 from typing import Final, Literal, TypeVar
 
 import msgspec
@@ -123,7 +123,8 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     failover_problem: str
     """Empty, or the reason why a gap is unknown, and the total only a lower bound."""
     degraded_hours_per_year: float
-    """The time with a quorum but with at least one validator down. It is not downtime."""
+    """The time with a quorum in which some, but not all, of the validators that may lead are down.
+    It is not downtime."""
     rotating_leader: bool
     """Whether the lead moves with every block, so that gaps recur during the degraded time."""
     units: tuple[Unit, ...]
@@ -225,19 +226,18 @@ def downtime(
     climbs: bool = False,
     standbys: Mapping[str, Standby] = {},
     no_leader_hours: float = 0.0,
+    fully_led_hours: float = YEAR_HOURS,
 ) -> Downtime:
     """The expected yearly downtime: time without a quorum or a leader, and in failovers.
 
     ``climbs`` adds recovery time, for validators that must time out through missed rounds.
+    ``fully_led_hours`` is the time with a quorum and with all validators that may lead.
     """
     recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
     measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
     unknown = any(each.gap_us is None for each in failovers)
     stopped = quorum.hours_per_year + no_leader_hours
     hours = min(YEAR_HOURS, stopped + recovery + measured)
-    all_up = 0.0
-    for case in cases(units, standbys):
-        all_up += case.probability.real * prod(1 - outage.down.real for outage in case.outages)
     assumptions = _assumptions(units, rotating=rotating, climbs=climbs)
     return Downtime(
         hours_per_year=hours,
@@ -246,7 +246,7 @@ def downtime(
         failover_hours_per_year=None if unknown else measured,
         failovers=tuple(failovers),
         failover_problem=problem,
-        degraded_hours_per_year=max(0.0, (1 - all_up) * YEAR_HOURS - stopped),
+        degraded_hours_per_year=max(0.0, YEAR_HOURS - fully_led_hours - stopped),
         rotating_leader=rotating,
         units=tuple(units),
         assumptions=(*assumptions, STANDBY_ASSUMPTIONS) if standbys else assumptions,

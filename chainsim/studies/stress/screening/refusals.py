@@ -10,6 +10,7 @@
 - Days shorter than ``calendar.day = "24h"``: latencies decide what is late.
 - ``--rank`` by a figure that is not money, or a scenario without assets: only money is measured.
 - An external protocol: its process can't be shared among the rows.
+- A variant with its own order of leaders: the probe tries each turn of the usual rotation.
 - A step with an entry node of its own, and the verbs ``admit`` and ``expel``.
 
 Both commands run a market in full if only its run shows the obstacle: the ledger changes its
@@ -27,7 +28,7 @@ from chainsim.studies.stress.screening.probe import Health
 from chainsim.studies.stress.screening.schedule import Pace
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
-from consensus.protocol import is_external
+from consensus.protocol import declaration_of, follows_own_order, is_external
 from scenarios.faults import Fault
 from scenarios.faults.base import is_picked_in_run
 from scenarios.faults.network import Isolate, Partition
@@ -103,6 +104,8 @@ def obstacle_in(scenario: Scenario) -> str:
         return 'in days shorter than calendar.day = "24h", latencies decide what is late'
     if is_external(scenario.consensus.protocol):
         return "an external protocol's process can't be shared among its runs"
+    if follows_own_order(declaration_of(scenario.consensus.protocol)):
+        return "the protocol has its own order of leaders (follows_leader)"
     if addressed := next(addressed_steps(scenario), None):
         return f"a step has an entry node of its own, {addressed[1]}"
     for verb in governance_verbs(scenario):
