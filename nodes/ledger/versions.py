@@ -28,5 +28,7 @@ RULES_V9: Final = 9
 """The rules of release 0.13.0."""
 RULES_V10: Final = 10
 """The rules of release 0.16.0."""
-LATEST_RULES: Final = RULES_V10
+RULES_V11: Final = 11
+"""The rules of release 0.18.0."""
+LATEST_RULES: Final = RULES_V11
 """The highest version that this release executes."""

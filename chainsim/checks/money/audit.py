@@ -18,6 +18,7 @@ from chainsim.checks.money import (
     dvp,
     eligibility,
     entitlements,
+    halts,
     holder_limits,
     offers,
     queues,
@@ -25,6 +26,7 @@ from chainsim.checks.money import (
     restraints,
     securities,
     taxes,
+    vaults,
 )
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.inherited import inherit
@@ -68,8 +70,8 @@ RULES: Final = {
         (ENTITLEMENTS, entitlements.RULES),
         (OFFERS, offers.RULES),
         (REGISTERS, registers.RULES),
-        (RESTRAINTS, restraints.RULES),
-        (SECURITIES, securities.RULES),
+        (RESTRAINTS, restraints.RULES | halts.RULES),
+        (SECURITIES, securities.RULES | vaults.RULES),
     )
     for body, rule in rules.items()
 }
@@ -243,6 +245,7 @@ class Audit:
             if culprit in self._honest:
                 yield Objection(AUTHORITY, "flags {}, which is honest", culprit)
         yield from securities.in_its_units(step, transaction.units or ())
+        yield from halts.may_deal(step)
         check, rule = RULES[type(transaction.body)]
         try:
             yield from rule(step, transaction.body)

@@ -18,7 +18,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.money import holder_limits
+from chainsim.checks.money import halts, holder_limits
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.step import (
     ELIGIBILITY,
@@ -140,6 +140,7 @@ def may_transfer(
         return
     security = books.securities[asset]
     series = security.terms
+    yield from halts.not_halted(books, asset)
     yield from may_hold(step, series, buyer, amount)
     yield from holder_limits.may_part_with(books, security, seller, amount)
     yield from holder_limits.may_pass(books, security, seller, buyer, amount)

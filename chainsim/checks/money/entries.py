@@ -160,6 +160,13 @@ class Security(msgspec.Struct):
     bars: tuple[str, ...] = ()
     metal: int = 0
     """Unencumbered fine weight, less what was handed out since its attestation."""
+    shortfall: int = 0
+    """The supply that the vault's last report left uncovered."""
+    withdrawn: int = 0
+    """The total that holders have taken out of the vault under rules that count it."""
+    counted_us: int = 0
+    """The time of the last count that the vault reported."""
+    halted: bool = False
     census: Census | None = None
     """The owners of the series; None unless it has limits on holders."""
     holding_periods: dict[str, dict[date, int]] = field(default_factory=dict)

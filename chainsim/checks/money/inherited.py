@@ -106,13 +106,16 @@ def _parties(books: Books, entries: Entries) -> None:
 def _securities(books: Books, entries: Entries) -> None:
     for (id_,) in entries["redeemed"]:
         books.securities[id_].redeemed = True
+    for (id_,) in entries["halted"]:
+        books.securities[id_].halted = True
     # The counts of holders are not inherited: the books take their own census of the balances.
     for (owner, id_), locks in entries["locks"].items():
         books.securities[id_].holding_periods[owner] = dict(locks.lots)
     for (id_,), it in entries["attestation"].items():
         security = books.securities[id_]
         security.vault, security.attested, security.metal = it.vault, it.date, it.fine_units
-        security.bars = it.bars
+        security.bars, security.shortfall = it.bars, it.shortfall or 0
+        security.withdrawn, security.counted_us = it.redeemed or 0, it.counted_us or 0
     books.bars.update((serial, series) for (serial,), series in entries["bar"].items())
     books.backs.update((asset, series) for (asset,), series in entries["backs"].items())
     books.discounts.update({(at, asset): it for (at, asset), it in entries["discount"].items()})

@@ -21,6 +21,7 @@ from msgspec.structs import replace
 from chainsim.checks.money import (
     coupon_books,
     eligibility,
+    halts,
     holder_limits,
     programme_cap,
     securities,
@@ -127,7 +128,7 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
             yield Objection(OFFERS, "the minimum or increment doesn't fit the offer")
     yield from eligibility.whole_units(books, series.id, size)
     if not body.buyback:
-        yield from securities.backed(books, security, books.supply[series.id] + size)
+        yield from securities.backs_issue(books, security, books.supply[series.id] + size)
         if 0 < series.rules.supply_limit < books.supply[series.id] + size:
             yield Objection(OFFERS, "offers more {} than its supply limit", series.id)
     if step.succeeded:
@@ -235,13 +236,17 @@ def shares(offer: Offer, accounts: list[str]) -> Iterator[Share]:
         yield Share(source, order.target, face, cash, order.reserved)
 
 
-def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
-    books, target = step.books, offer.orders[source].target
+def _has_matured(books: Books, offer: Offer) -> bool:
     series = offer.security.terms
     end = series.maturity_date
     if series.terms:
         end = terms.payment_day(series, end, books.closed)
-    if books.day() >= min(end, series.maturity_date) or books.is_frozen(source):
+    return books.day() >= min(end, series.maturity_date)
+
+
+def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
+    books, target = step.books, offer.orders[source].target
+    if _has_matured(books, offer) or books.is_frozen(source):
         return True
     if any(eligibility.verified(books, books.account(source), books.account(target))):
         return True
@@ -271,6 +276,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     security, series, due = offer.security, offer.security.terms, offer.terms.settlement_date
     if offer.status != "CANCELLED" and (offer.status != "CLOSED" or books.day() < due):
         yield Objection(OFFERS, "the offer is {}, and settles on {}", offer.status, due)
+    if offer.status != "CANCELLED" and not _has_matured(books, offer):  # or else it only refunds
+        yield from halts.not_halted(books, series.id)
     page, treasury = list(islice(offer.orders, body.limit)), series.issuer_account
     settled = paid = 0
     price: Fraction | None = None

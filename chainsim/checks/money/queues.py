@@ -36,6 +36,7 @@ from nodes.ledger.transactions import (
     PaymentCancel,
     PaymentQueue,
     SeriesRestrict,
+    SeriesResume,
 )
 from nodes.ledger.values.receipts import (
     DVP_SETTLE,
@@ -55,7 +56,7 @@ MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
 _HEADROOM: Final = ("headroom",)
-"""Followed by a series: the event that a holding of it, or a limit on its holders, changes."""
+"""Followed by a series: the event that a holding of it, a limit on it or its halt changes."""
 _NAMING_FIELDS: Final = ("account", "owner", "party", "subject")
 """The transaction fields that name an account or party whose restraints may be lifted."""
 
@@ -117,7 +118,7 @@ def wake(step: AuditStep) -> None:
             books.trade_alarms.ring((account.owner, posting.asset))
     if step.succeeded and isinstance(body, DayOpen):
         books.trade_alarms.ring(_TODAY, body.date.toordinal())
-    elif step.succeeded and isinstance(body, SeriesRestrict):
+    elif step.succeeded and isinstance(body, SeriesRestrict | SeriesResume):
         books.trade_alarms.ring((_HEADROOM, body.series))
     elif step.succeeded and not step.receipt.postings:
         for name in filter(None, (getattr(body, field, "") for field in _NAMING_FIELDS)):
@@ -275,7 +276,7 @@ def _put_to_sleep(books: Books, trade: Trade) -> bool:
         security = books.securities[sold.asset]
         rules = security.terms.rules
         events += [_TODAY] if rules.window_limit or rules.hold_days else []
-        events += [(_HEADROOM, sold.asset)] if security.census else []
+        events += [(_HEADROOM, sold.asset)] if security.census or security.halted else []
         events += [(buyer, sold.asset)] if rules.max_balance else []
     alarms.wait_for(trade.id, events)
     return True

@@ -1,9 +1,10 @@
 """Securities have valid terms, come in whole units, are backed, and are redeemed at face value.
 
 Issues stay within the supply limit or backing: the asset behind a sukuk (Islamic bond), or metal
-that one vault has recently attested. Withdrawing metal needs that vault's signature. Redemption
-comes at maturity, after the last coupon, and leaves no supply. The issuer cancels only its own
-holdings (ledger invariants 9, 10 and 13).
+that one vault has recently attested. Only that vault's report may leave tokens uncovered, and
+nothing is then issued. Withdrawing metal needs the vault's signature, and stock. Redemption comes
+at maturity, after the last coupon, and leaves no supply. The issuer cancels only its own holdings
+(ledger invariants 9, 10 and 13).
 """
 
 from __future__ import annotations
@@ -23,7 +24,6 @@ from chainsim.checks.money import (
     dvp,
     eligibility,
     holder_limits,
-    programme_cap,
     taxes,
     terms,
 )
@@ -41,14 +41,11 @@ from chainsim.checks.money.step import (
 from nodes.ledger.transactions import (
     AssetRegister,
     ClaimAdd,
-    CommodityMint,
-    CommodityRedeem,
     Money,
     Redeem,
     SecuritiesCancel,
     SeriesDefine,
     TaxRateSet,
-    VaultAttest,
 )
 from nodes.ledger.values.records import Series
 from scenarios.values.money import Amount
@@ -65,12 +62,14 @@ class Securities(MoneyProperty):
         for posting in step.receipt.postings:
             if posting.asset in books.securities:
                 yield from eligibility.whole_units(books, posting.asset, posting.delta)
-        for asset, _ in step.receipt.minted:
+        for asset, change in step.receipt.minted:
             if security := books.securities.get(asset):
                 supply = books.supply[asset]
                 if security.redeemed and supply:
                     yield Text("leaves {}, which is redeemed", books.shown(supply, asset))
-                yield from backed(books, security, supply)
+                # A burn may leave a reported gap open, but must not widen it.
+                reported = security.shortfall if change < 0 else 0
+                yield from backed(books, security, supply - reported)
 
     def empty(self) -> str:
         return "" if self.books.securities else "no series of securities exists"
@@ -89,6 +88,14 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
         yield Objection(SECURITIES, "leaves {}, but there is backing for {}", left, cover)
 
 
+def backs_issue(books: Books, security: Security, supply: int) -> Objections:
+    """Yield objections to an issue that leads to ``supply``: a shortfall, or too little backing."""
+    if security.shortfall:
+        missing = books.shown(security.shortfall, security.terms.id)
+        yield Objection(SECURITIES, "issues after the vault reported that {} is missing", missing)
+    yield from backed(books, security, supply)
+
+
 def may_issue(
     step: AuditStep, security: Security, id_: str, amount: int, issued: int
 ) -> Objections:
@@ -104,7 +111,7 @@ def may_grow(step: AuditStep, security: Security, id_: str, amount: int, issued:
     books, series = step.books, security.terms
     account, supply = books.account(id_), books.supply[series.id] + issued + amount
     yield from eligibility.may_hold(step, series, account.owner, amount)
-    yield from backed(books, security, supply)
+    yield from backs_issue(books, security, supply)
     if 0 < series.rules.supply_limit < supply:
         what = "leaves {}, above its supply limit"
         yield Objection(SECURITIES, what, books.shown(supply, series.id))
@@ -244,58 +251,6 @@ def _cancel(step: AuditStep, body: SecuritiesCancel) -> Objections:
     step.post(body.account, asset, -amount)
 
 
-def _commodity(books: Books, id_: str) -> Security:
-    if not books.security(id_).terms.metal:
-        raise Unknown(f"{id_} is no commodity")
-    return books.security(id_)
-
-
-def _attest(step: AuditStep, body: VaultAttest) -> Objections:
-    books = step.books
-    security, today = _commodity(books, body.series), books.day()
-    if security.vault not in ("", step.sender):
-        yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
-    bars: dict[str, str] = {}
-    for bar in body.bars:
-        user = books.bars.get(bar.serial, body.series)
-        if bar.serial in bars or user != body.series:
-            yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, user)
-        bars[bar.serial] = body.series
-    weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
-    yield from backed(books, replace(security, metal=weight), books.supply[body.series])
-    if step.succeeded:
-        for serial in security.bars:
-            books.bars.pop(serial, None)
-        books.bars.update(bars)
-        security.bars = tuple(bars)
-        security.vault, security.attested, security.metal = step.sender, today, weight
-
-
-def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
-    books = step.books
-    security = _commodity(books, body.series)
-    yield from may_issue(step, security, body.account, body.amount, 0)
-    issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)
-    yield from issue.objections(body.account, body.amount)
-    step.unit_cents = unit_cents(books, security)
-    yield from programme_cap.fits(step, body.amount, 1)
-    step.post(body.account, body.series, body.amount)
-
-
-def _withdraw_metal(step: AuditStep, body: CommodityRedeem) -> Objections:
-    security = _commodity(step.books, body.series)
-    owner = step.books.account(body.account).owner
-    if owner != step.sender:
-        yield Objection(CONSENT, "debits {} without the consent of {}", body.account, owner)
-    if security.vault not in step.signers:
-        yield Objection(SECURITIES, "the vault that keeps {} didn't co-sign", body.series)
-    yield from eligibility.may_spend(step, SECURITIES, body.account, body.series, body.amount)
-    step.post(body.account, body.series, -body.amount)
-    if step.succeeded:
-        security.metal -= body.amount
-        step.results["fine_units"] = Amount(security.metal, body.series)
-
-
 def in_its_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
     """Yield an objection for each amount whose unit is neither the series nor its currency."""
     books, body = step.books, step.body
@@ -318,7 +273,4 @@ RULES: Final[dict[type, Rule]] = {
     TaxRateSet: taxes.set_rate,
     Redeem: _redeem,
     SecuritiesCancel: _cancel,
-    VaultAttest: _attest,
-    CommodityMint: _mint_metal,
-    CommodityRedeem: _withdraw_metal,
 }

@@ -26,6 +26,7 @@ _PRESENCE: Final = (
     "barred",
     "bid-reference",
     "commitment",
+    "halted",
     "lei",
     "numbers",
     "old-key",
@@ -51,7 +52,10 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
         lambda it: it,
     ),
     "asset": attrgetter("value"),
-    "attestation": attrgetter("vault", "date", "fine_units"),
+    "attestation": lambda stock: (
+        (stock.vault, stock.date, stock.fine_units),
+        (stock.shortfall or 0, stock.redeemed or 0, stock.counted_us or 0),
+    ),
     "auction": lambda it: (it.status.lower(), it.bids, it.cutoff_e4, it.amount),
     "bid": attrgetter("dealer", "investor", "allotted", *_BID_FIELDS),
     "claim": lambda it: list(it.claims),
@@ -163,7 +167,9 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
             yield ("tally", id_), (census.home, census.abroad, census.investors)
         for owner, periods in it.holding_periods.items():
             yield ("locks", owner, id_), periods
-        yield ("attestation", id_), it.vault and (it.vault, it.attested, it.metal)
+        reported = (it.shortfall, it.withdrawn, it.counted_us)
+        yield ("attestation", id_), it.vault and ((it.vault, it.attested, it.metal), reported)
+        yield ("halted", id_), it.halted
     for asset, issued in books.ever_issued.items():
         yield ("supply", asset), issued and (issued, books.supply[asset])
     for id_, value in books.asset_values.items():

@@ -35,6 +35,7 @@ from nodes.ledger.versions import (
     RULES_V8,
     RULES_V9,
     RULES_V10,
+    RULES_V11,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -73,6 +74,8 @@ class AuditRules:
 
         self.exchanges_subscribe: Final = version >= RULES_V9
         self.protected_names: Final = version >= RULES_V9
+
+        self.vault_reports: Final = version >= RULES_V11
 
 
 rules_of: Final = cache(AuditRules)

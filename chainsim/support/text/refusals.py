@@ -30,6 +30,7 @@ REFUSALS: Final = {
     codes.E_FROZEN: "the holdings were frozen",
     codes.E_FUNDS: "the payer had too little cash",
     codes.E_FX_STALE: "there was no current exchange rate or commodity price",
+    codes.E_HALTED: "the series was halted",
     codes.E_HOLDERS: "the limit on the number of investors was reached",
     codes.E_ISSUER: "the sender was not trusted with that credential",
     codes.E_KEY: "the new key was not acceptable",

@@ -18,6 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.compliance.conditions import check_denomination, verified_account
+from nodes.ledger.compliance.halts import check_not_halted
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.conventions.currencies import PKR
@@ -95,6 +96,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     series = ctx.series(body.series)
     if series is None or instrument_of(series).AUCTION is None:
         raise Refused(E_TERMS, f"no security {body.series} is auctioned")
+    check_not_halted(ctx, series.id)
     today = settlement = ctx.today()
     for _ in range(1 if body.settlement_days is msgspec.UNSET else body.settlement_days):
         settlement = next_business_day(settlement, ctx.closed)
@@ -154,6 +156,7 @@ def for_bids(ctx: TxContext, id_: str, *, sealed: bool) -> Auction:
         raise Refused(E_STATE, f"no auction {id_}")
     if series_of(ctx, auction).sealed != sealed:
         raise Refused(E_STATE, f"bids for {auction.series} are {'open' if sealed else 'sealed'}")
+    check_not_halted(ctx, auction.series)
     return auction
 
 

@@ -27,6 +27,7 @@ from nodes.ledger.compliance.conditions import (
     firm_of,
     verified_account,
 )
+from nodes.ledger.compliance.halts import check_not_halted
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.conventions.closed_days import Closed
@@ -110,6 +111,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         raise Refused(E_TERMS, details.NO_DEBT.text(asset=body.amount.asset))
     if verified_account(ctx, series.issuer_account).owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} is not the issuer of {series.id}")
+    check_not_halted(ctx, series.id)
     is_too_soon = due <= ctx.today() and not body.direct
     if is_too_soon or not series.issue_date <= due < series.maturity_date:
         raise Refused(E_TERMS, f"{series.id} can't settle on {due}")
@@ -251,6 +253,7 @@ def _check_order(
         raise Refused(E_STATE, f"{offer.id} takes {'TENDER' if offer.buyback else 'SUBSCRIBE'}")
     if offer.status != "OPEN" or ctx.today() >= closing_day(offer, ctx.closed):
         raise Refused(E_LATE, "orders are no longer taken")
+    check_not_halted(ctx, series.id)
     if body.amount.asset != series.id:
         raise Refused(E_TERMS, f"{offer.id} is an offer of {series.id}")
     if body.amount.amount > offer.size or offer.demand + body.amount.amount > MAX_SUPPLY:

@@ -16,6 +16,7 @@ from nodes.ledger.compliance.conditions import (
     check_rules,
     verified_account,
 )
+from nodes.ledger.compliance.halts import check_not_halted
 from nodes.ledger.context import BlockScope, Probe, TxContext
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import dvp, queue
@@ -46,6 +47,7 @@ def match(ctx: TxContext, body: DvpMatch) -> None:
     if ctx.sender.id != instruction.counterparty:
         raise Refused(E_ROLE, f"{instruction.counterparty} matches")
     dvp.check_may_trade(ctx, instruction.series)
+    check_not_halted(ctx, instruction.series)
     for lot in instruction.legs:
         verified_account(ctx, lot.source)
         check_inflow(ctx, verified_account(ctx, lot.target))

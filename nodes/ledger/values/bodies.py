@@ -75,7 +75,7 @@ class Restraint(NamedTuple):
     """What an authority's order stops, for plans and results. The ledger and audit ignore it."""
 
     stops: Literal[
-        "payer", "holding", "party", "firm", "claim", "key", "market", "buyers", "minting"
+        "payer", "holding", "party", "firm", "claim", "key", "market", "series", "buyers", "minting"
     ]
     """Whose business it stops:
 
@@ -86,6 +86,7 @@ class Restraint(NamedTuple):
     - claim: what needs a party's credential.
     - key: what a party signs with its former key.
     - market: everything.
+    - series: the transfers, trades, issues and buy-backs of one series.
     - buyers: the purchases that a limit on holders binds.
     - minting: a party's issues of a currency.
     """

@@ -435,6 +435,24 @@ def attest_vault(desk: Desk) -> Sample:
     return "vault", _body("VAULT_ATTEST", series="gold", bars=bars), ()
 
 
+def report_stock(desk: Desk) -> Sample:
+    """Sample VAULT_REPORT of 200 ounces, after a mint of more."""
+    sender, body, cosigners = mint_commodity(desk)
+    desk.send(sender, body, *cosigners)
+    return "vault", _body("VAULT_REPORT", series="gold", amount=200_000, redeemed=0), ()
+
+
+def halt_series(desk: Desk) -> Sample:
+    desk.send(*attest_vault(desk)[:2])
+    return "sbp", _body("SERIES_HALT", series="gold"), ("pvara",)
+
+
+def resume_series(desk: Desk) -> Sample:
+    sender, body, cosigners = halt_series(desk)
+    desk.send(sender, body, *cosigners)
+    return "sbp", _body("SERIES_RESUME", series="gold"), ("pvara",)
+
+
 def mint_commodity(desk: Desk) -> Sample:
     desk.send(*attest_vault(desk)[:2])
     desk.ok("sbp", "PRICE_FIX", date=AUCTION_DAY, metal="gold", price_e4=GOLD_E4)
@@ -532,6 +550,9 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "SERIES_RESTRICT": (restrict_series,),
     "PRICE_FIX": (fix_price,),
     "VAULT_ATTEST": (attest_vault,),
+    "VAULT_REPORT": (report_stock,),
+    "SERIES_HALT": (halt_series,),
+    "SERIES_RESUME": (resume_series,),
     "COMMODITY_MINT": (mint_commodity,),
     "COMMODITY_REDEEM": (redeem_commodity,),
     "KEY_RECOVER": (recover_key, recover_key_of_anybody),

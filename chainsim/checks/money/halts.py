@@ -1,0 +1,47 @@
+"""A halted series is not issued, bought back or passed to another owner, except by a seizure.
+
+``eligibility.may_transfer`` covers what moves between owners, also at the end of a block. This
+module has the requests that open or advance a deal, and the two orders themselves.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.step import RESTRAINTS, AuditStep, Objection, Objections, Rule
+from nodes.ledger import transactions as tx
+
+
+def not_halted(books: Books, asset: str) -> Objections:
+    """Yield an objection if ``asset`` is a halted series."""
+    if asset in books.securities and books.securities[asset].halted:
+        yield Objection(RESTRAINTS, "deals in {}, which is halted", asset)
+
+
+def may_deal(step: AuditStep) -> Objections:
+    """Yield an objection to a request that opens or advances a deal in a halted series."""
+    books, body = step.books, step.body
+    match body:
+        case tx.CommodityMint(series=series) | tx.AuctionOpen(series=series):
+            yield from not_halted(books, series)
+        case tx.OfferOpen() | tx.Subscribe() | tx.Tender():
+            yield from not_halted(books, body.amount.asset)
+        case tx.DvpPropose():
+            yield from not_halted(books, body.delivery.amount.asset)
+        case tx.DvpMatch() if body.id in books.trades:
+            yield from not_halted(books, books.trades[body.id].series)
+        case tx.Bid() | tx.BidCommit() | tx.BidReveal() | tx.AuctionAllot() | tx.AuctionSettle():
+            if auction := books.auctions.get(body.auction):
+                yield from not_halted(books, auction.security.terms.id)
+
+
+def _order(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections:
+    security, halts = step.books.security(body.series), isinstance(body, tx.SeriesHalt)
+    if security.halted == halts:
+        yield Objection(RESTRAINTS, "{} is {}", body.series, "halted" if halts else "not halted")
+    if step.succeeded:
+        security.halted = halts
+
+
+RULES: Final[dict[type, Rule]] = {tx.SeriesHalt: _order, tx.SeriesResume: _order}

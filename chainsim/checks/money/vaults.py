@@ -1,0 +1,112 @@
+"""The audit's rules for commodities: what a vault states, and what is minted and withdrawn.
+
+One vault keeps a series' stock, and co-signs each withdrawal. An attestation must cover the tokens.
+A report may state any stock. What was withdrawn after its count is no longer there, and an earlier
+count never replaces a later one. The findings belong to the check ``securities``.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.money import eligibility, holder_limits, programme_cap
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import Security
+from chainsim.checks.money.securities import backed, may_issue, unit_cents
+from chainsim.checks.money.step import CONSENT, SECURITIES, AuditStep, Objection, Objections, Rule
+from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest, VaultReport
+from scenarios.values.money import Amount
+
+
+def _commodity(books: Books, id_: str) -> Security:
+    if not books.security(id_).terms.metal:
+        raise Unknown(f"{id_} is no commodity")
+    return books.security(id_)
+
+
+def _attest(step: AuditStep, body: VaultAttest) -> Objections:
+    books = step.books
+    security, today = _commodity(books, body.series), books.day()
+    if security.vault not in ("", step.sender):
+        yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
+    bars: dict[str, str] = {}
+    for bar in body.bars:
+        user = books.bars.get(bar.serial, body.series)
+        if bar.serial in bars or user != body.series:
+            yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, user)
+        bars[bar.serial] = body.series
+    weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
+    yield from backed(books, replace(security, metal=weight), books.supply[body.series])
+    if step.succeeded:
+        for serial in security.bars:
+            books.bars.pop(serial, None)
+        books.bars.update(bars)
+        security.bars = tuple(bars)
+        security.vault, security.attested, security.metal = step.sender, today, weight
+        security.shortfall = 0
+
+
+def _report(step: AuditStep, body: VaultReport) -> Objections:
+    books = step.books
+    security, today = _commodity(books, body.series), books.day()
+    if security.vault not in ("", step.sender):
+        yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
+    stock, counted_us = security.metal, security.counted_us
+    if body.amount is not None:
+        # The stock and the withdrawals add up to the same total, whenever the report arrives.
+        stock = max(0, body.amount + (body.redeemed or 0) - security.withdrawn)
+        counted_us = books.now_us if body.counted_us is None else body.counted_us
+        if body.counted_us is not None and counted_us < security.counted_us:
+            yield Objection(SECURITIES, "replaces a later count of {}", body.series)
+        if (body.redeemed or 0) > security.withdrawn:
+            withdrawn = books.shown(security.withdrawn, body.series)
+            yield Objection(SECURITIES, "states more withdrawals than the {} so far", withdrawn)
+    if not step.succeeded:
+        return
+    supply = books.supply[body.series]
+    security.vault, security.attested, security.counted_us = step.sender, today, counted_us
+    security.metal, security.shortfall = stock, max(0, supply - stock)
+    step.results["fine_units"] = Amount(stock, body.series)
+    step.results["outstanding"] = Amount(supply, body.series)
+    step.results["shortfall"] = Amount(security.shortfall, body.series)
+
+
+def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
+    books = step.books
+    security = _commodity(books, body.series)
+    yield from may_issue(step, security, body.account, body.amount, 0)
+    issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)
+    yield from issue.objections(body.account, body.amount)
+    step.unit_cents = unit_cents(books, security)
+    yield from programme_cap.fits(step, body.amount, 1)
+    step.post(body.account, body.series, body.amount)
+
+
+def _withdraw_metal(step: AuditStep, body: CommodityRedeem) -> Objections:
+    security = _commodity(step.books, body.series)
+    owner = step.books.account(body.account).owner
+    if owner != step.sender:
+        yield Objection(CONSENT, "debits {} without the consent of {}", body.account, owner)
+    if security.vault not in step.signers:
+        yield Objection(SECURITIES, "the vault that keeps {} didn't co-sign", body.series)
+    yield from eligibility.may_spend(step, SECURITIES, body.account, body.series, body.amount)
+    if body.amount > security.metal:
+        left = step.books.shown(security.metal, body.series)
+        yield Objection(SECURITIES, "withdraws more than the {} in the vault", left)
+    step.post(body.account, body.series, -body.amount)
+    if step.succeeded:
+        security.metal -= body.amount
+        step.results["fine_units"] = Amount(security.metal, body.series)
+        if step.books.rules.vault_reports:
+            security.withdrawn += body.amount
+            step.results["redeemed"] = Amount(security.withdrawn, body.series)
+
+
+RULES: Final[dict[type, Rule]] = {
+    VaultAttest: _attest,
+    VaultReport: _report,
+    CommodityMint: _mint_metal,
+    CommodityRedeem: _withdraw_metal,
+}

@@ -1,0 +1,79 @@
+"""SERIES_HALT and SERIES_RESUME: two authorities stop the business in one series, and free it.
+
+As in CMTAT and T-REX, a halt stops the series from being issued and from changing its owner by
+agreement, even if the deal was made earlier. These get E_HALTED:
+
+- transfers: TRANSFER to another owner;
+- trades: DVP_PROPOSE, DVP_ACCEPT, DVP_MATCH and DVP_SETTLE. A matched trade waits;
+- issues and allotments: COMMODITY_MINT, AUCTION_OPEN, every bid, AUCTION_ALLOT and AUCTION_SETTLE;
+- sales and buy-backs: OFFER_OPEN, SUBSCRIBE, TENDER, and an OFFER_SETTLE that could fill an order.
+
+Everything else goes on: coupons, repayment, redemption from the vault, transfers between the
+accounts of one owner, seizures, pledges, and the closing, cancelling and refunding of deals.
+Deadlines keep running whatever the policy for pauses is, so a trade may expire and free its legs.
+
+The state has the entry ``(HALTED, series)`` during a halt. Both receipts have the data ``series``.
+"""
+
+from __future__ import annotations
+
+from nodes.ledger.context import TxContext
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import HALTED
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Body, Name, Restraint
+from nodes.ledger.values.codes import E_HALTED, E_STATE, E_TERMS, Refused
+from nodes.ledger.values.records import Flag
+
+__all__ = ["SeriesHalt", "SeriesResume"]
+
+
+class SeriesHalt(Body, frozen=True, kw_only=True, tag="SERIES_HALT"):
+    """Stops the transfers, trades, issues, allotments and buy-backs of one series."""
+
+    DEAL = None
+    LINE = "halt {series}"
+    SINCE = RuleSet.halts.since
+    TRAITS = ("operator", "ruling")
+    NOUN = "halt"
+    RESTRAINT = Restraint("series", (E_HALTED,), lifted_by="SERIES_RESUME")
+
+    series: Name
+
+
+def halt(ctx: TxContext, body: SeriesHalt) -> None:
+    """SERIES_HALT: E_TERMS unless the series exists, and E_STATE if it is halted already."""
+    if ctx.series(body.series) is None:
+        raise Refused(E_TERMS, f"no series {body.series}")
+    if ctx.get((HALTED, body.series)) is not None:
+        raise Refused(E_STATE, f"{body.series} is halted already")
+    signers = (ctx.sender.id, *(party.id for party in ctx.cosigners))
+    ctx.put((HALTED, body.series), Flag(by=signers))
+    ctx.note("series", body.series)
+
+
+class SeriesResume(Body, frozen=True, kw_only=True, tag="SERIES_RESUME"):
+    """Ends the halt of a series."""
+
+    DEAL = None
+    LINE = "resume business in {series}"
+    SINCE = RuleSet.halts.since
+    TRAITS = ("operator", "ruling")
+    NOUN = RESTRAINT = None
+    EVENT = "lifted halt"
+
+    series: Name
+
+
+def resume(ctx: TxContext, body: SeriesResume) -> None:
+    """SERIES_RESUME: E_STATE unless the series is halted. Any two authorities can end a halt."""
+    if ctx.get((HALTED, body.series)) is None:
+        raise Refused(E_STATE, f"{body.series} is not halted")
+    ctx.put((HALTED, body.series), None)
+    ctx.note("series", body.series)
+
+
+def check_not_halted(ctx: TxContext, asset: str) -> None:
+    """Raise E_HALTED if ``asset`` is a series that is halted."""
+    if ctx.get((HALTED, asset)) is not None:
+        raise Refused(E_HALTED, details.HALTED.text(asset=asset))
