@@ -12,6 +12,9 @@ from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from scenarios.support.rng import Stream
 from scenarios.tables.standby_spec import Standby
 
+# The short lists are on purpose.
+pytestmark = pytest.mark.filterwarnings("ignore:consensus.leaders:chainsim.Advice")
+
 HOUR = 3_600_000_000
 YEAR = 8760
 CITIES = ["north", "north", "east", "east", "west", "west", "south"]
