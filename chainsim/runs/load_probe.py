@@ -1,7 +1,8 @@
 """Tries a steady load for longer than a run did, until the trend of its latency gives a verdict.
 
 A *probe* is a further simulation without checks or results. It is offered one continuing load, and
-judges ever longer beginnings of it, so that it ends as soon as one of them has a verdict.
+judges ever longer beginnings of it, so that it ends as soon as one of them falls behind. A mild
+overload can pass once by chance, so "keeps up" needs two beginnings in a row, or the whole load.
 
 The load lasts up to about 60 s or 10,000 requests, and has only the faults that began before the
 recorded load drained. Real, live and interrupted runs get no probe, and a replay keeps the recorded
@@ -109,8 +110,13 @@ def _probe(
             meters = Utilisation(simulation, (since_us + stop_us) // 2, load.stop_us)
         with gc_disabled():
             served = served_until(stop_us + lag_us)
-            # A load that waits for the scenario's own steps catches up once those are done.
-            while (served.needs_us or served.delay == "earlier-steps") and stop_us < load.stop_us:
+            passed_before = False
+            while stop_us < load.stop_us:
+                is_unconfirmed = served.keeps_up and not (passed_before or is_rough)
+                # A load that waits for the scenario's own steps catches up once those are done.
+                if not (served.needs_us or is_unconfirmed or served.delay == "earlier-steps"):
+                    break
+                passed_before = bool(served.keeps_up)
                 stop_us = min(2 * stop_us - since_us, load.stop_us)
                 served = served_until(stop_us + lag_us)
         if served.served_per_hour is None:  # Too many results are missing to measure a growth.

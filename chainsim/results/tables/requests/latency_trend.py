@@ -9,6 +9,10 @@ latency is. Counts of results can't show that, because a short load fits into th
 3. It *falls behind* if latency grew in both steps, either steeply or for a long time.
 4. Otherwise, the load is too short to tell.
 
+A heavy overload leaves most of a third without results when the run ends. It falls behind if the
+arrivals before the first open one already did. Counting an open request as waiting until the end of
+the run would be wrong: those waits shrink towards the end, and look like a network that recovers.
+
 The thresholds come from comparisons with loads of several minutes. Don't loosen them: one Raft
 network's latency rose for 25 s and then stayed flat.
 
@@ -105,6 +109,18 @@ def trend_of(
         return undecided(0)
     first_us, second_us, last_us = map(median_low, thirds)
     if NEVER_US in (first_us, second_us, last_us):
+        open_us = min(wait.due_us for wait in waits if wait.latency_us == NEVER_US)
+        answered = trend_of(
+            [wait for wait in waits if wait.due_us < open_us],
+            (since_us, open_us),
+            changes_us=(),
+            end_us=open_us,
+            # After a long load, the open requests show that the growth was no warming up.
+            long_us=0 if span_us >= long_us else long_us,
+            block_interval_us=block_interval_us,
+        )
+        if answered.keeps_up is False:
+            return Trend(False, judged_us, answered.growth)
         return undecided(long_us)
 
     lower_us = min(first_us, second_us)

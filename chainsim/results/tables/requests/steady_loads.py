@@ -1,6 +1,7 @@
 """Measures the rate at which the network served each workload that has a rate.
 
-``latency_trend`` gives the verdict, and the rate follows from it:
+``latency_trend`` judges all arrivals together, and those of each client. The worst verdict counts,
+and the rate follows from it:
 
 - If the network kept up, the rate is the number of results divided by the load's duration.
 - If it fell behind, it is the offer, less the part that the growth of latency shows to be queueing.
@@ -12,9 +13,10 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from fractions import Fraction
+from functools import partial
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -36,6 +38,8 @@ from scenarios.workload.steady import Steady
 
 MIN_SERVED_SHARE: Final = Fraction(98, 100)
 """A rough estimate takes a pace of this share of the offer for the whole offer."""
+CLIENT_ARRIVALS: Final = 30
+"""With fewer arrivals, chance decides the trend of one client's latency."""
 OPENING_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT")
 """The transactions of a trade that another one follows."""
 _WORST_FIRST: Final = (False, None, True)
@@ -110,17 +114,41 @@ def _periods(
         stop_us = min(planned_stop_us, end_us - lag_us)
         if start_us >= stop_us:
             continue
-        trend = trend_of(
-            list(_waits(requests, own)),
-            (start_us + lag_us, stop_us + lag_us),
+        judge = partial(
+            trend_of,
+            period=(start_us + lag_us, stop_us + lag_us),
             changes_us=changes_us,
             end_us=requests.end_us,
             long_us=long_load_us(workload.requests_per_hour),
             block_interval_us=scenario.consensus.block_interval,
         )
+        trend = _worst_trend(requests, own, judge)
         if any(row.reason == QUEUE_FULL for row in own):  # The backlog can grow no further.
             trend = Trend(False, trend.judged_us, trend.growth or None)
         yield Period((start_us, stop_us), own, trend)
+
+
+def _worst_trend(
+    requests: Requests, rows: Sequence[RequestRow], judge: Callable[[Sequence[Wait]], Trend]
+) -> Trend:
+    """The trend of all ``rows``, unless the latency of one client grew and gives a worse verdict.
+    The median of all requests stays flat while a minority of the clients falls behind."""
+    overall = judge(list(_waits(requests, rows)))
+    rows_by_client = defaultdict(list)
+    for row in rows:
+        rows_by_client[row.client].append(row)
+    trends = [overall]
+    queued = Fraction(0)  # The arrivals that the growing clients added to their backlogs.
+    for own in rows_by_client.values():
+        trend = judge(list(_waits(requests, own)))
+        if trend.growth and len(own) >= CLIENT_ARRIVALS:
+            trends.append(trend)
+            queued += len(own) * trend.growth / (1 + trend.growth)
+    worst = min(trends, key=lambda trend: _WORST_FIRST.index(trend.keeps_up))
+    if worst is overall:
+        return overall
+    # The rate served is that of all clients, so it needs the growth of the whole load.
+    return worst._replace(growth=overall.growth or queued / (len(rows) - queued))
 
 
 def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
