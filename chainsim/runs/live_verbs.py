@@ -30,6 +30,8 @@ from scenarios.workload.verbs import Verbs, planner_after, submissions_of
 
 _MEMBERSHIP: Final = frozenset({"VALIDATOR_UPDATE", "LICENCE_SET"})
 """The transactions that can change the validator set."""
+_NEEDING_STOCK: Final = frozenset({"VAULT_ATTEST", "COMMODITY_MINT"})
+"""The transactions of the issues and workloads that are planned differently after a report."""
 
 
 class NeedsNewPlan(VerbError):
@@ -126,6 +128,8 @@ class LiveVerbs:
                 raise NeedsNewPlan("", "later steps may have to use the new accounts")
             if step.verb and step.type == "VAULT_ATTEST" and step.type in types:
                 raise NeedsNewPlan("", "a later attestation must cover this metal too")
+            if added[0].verb and added[0].verb.spec.attest and step.type in _NEEDING_STOCK:
+                raise NeedsNewPlan("", "later steps must keep to the reported stock")
             if step.type in _MEMBERSHIP and types & _MEMBERSHIP and not step.is_typed:
                 raise NeedsNewPlan("", "a later change of validators may need other signers")
 

@@ -34,6 +34,7 @@ PLANNED_AROUND: Final = (
     "HOLIDAYS_ADD",
     "SERIES_DEFINE",
     "VAULT_ATTEST",
+    "VAULT_REPORT",
     "COUPON_DECLARE",
     "COUPON_PAY",
     "REDEEM",

@@ -58,10 +58,10 @@ def unmet_need(document: Raw, scenario: Scenario, *, is_valid: bool) -> str:
     for path, workload in entries("workload", scenario.workload, Workload):
         if workload.NEEDS_DAYS:
             return path
-        # Without days, a verb that sets a holding period makes its scenario invalid.
+        # Without days, a report or a verb that sets a holding period makes its scenario invalid.
         if isinstance(workload, Verbs) and not is_valid:
             for place, verb in entries(f"{path}.steps", workload.steps, Verb):
-                if isinstance(verb.hold_days, int) and not verb.typed:
+                if (verb.attest or isinstance(verb.hold_days, int)) and not verb.typed:
                     return place
         # Without days, a row that settles on a later day makes its scenario invalid.
         if isinstance(workload, Log) and not is_valid:

@@ -30,12 +30,13 @@ OVER_LIMIT: Final = tuple(limit.code for limit in LIMITS.values())
 REMEDIES: Final = {
     **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
     **dict.fromkeys(OVER_LIMIT, ("SERIES_RESTRICT",)),
-    codes.E_BACKING: ("VAULT_ATTEST", "ASSET_REGISTER"),
+    codes.E_BACKING: ("VAULT_ATTEST", "VAULT_REPORT", "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
+    codes.E_HALTED: ("SERIES_RESUME",),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),
     codes.E_PAUSED: ("UNPAUSE",),
     codes.E_SCHEMA: ("RULES_UPGRADE",),
-    codes.E_STALE_ATTEST: ("VAULT_ATTEST",),
+    codes.E_STALE_ATTEST: ("VAULT_ATTEST", "VAULT_REPORT"),
 }
 """For each refusal code, the transaction types that can remove its cause for any sender."""
 TOO_LATE: Final = frozenset({codes.E_DEADLINE, codes.E_EXPIRED, codes.E_LATE})

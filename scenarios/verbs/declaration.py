@@ -71,7 +71,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     """The fields that it may have, apart from those that all verbs have."""
     example: str
     """The words after the verb in the prompt's example, in which ``{amount}``, ``{goods}``,
-    ``{payer}`` and ``{payee}`` are filled in. Empty if those can't make one."""
+    ``{stock}``, ``{payer}`` and ``{payee}`` are filled in. Empty if those can't make one."""
     transactions: tuple[Sent, ...]
     """For the reference. A chain starts under rules that have them all."""
     owner: Callable[[Planning, Verb], str]
@@ -85,6 +85,9 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     kind has one verb at most, so a variant of ``pay`` states none, and counts as a payment."""
     as_placeholder: str = ""
     """The placeholder for the value of ``as`` in the prompt's help, such as "ROLE"."""
+    changes: Literal["", "limits", "trading", "stock"] = ""
+    """What it sets for the series that it names. Of the verbs that set the same, the last must
+    prevail, so they always keep their order."""
 
     @property
     def fields(self) -> tuple[str, ...]:
@@ -112,8 +115,10 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def restrains_series(self) -> bool:
-        """Whether the verb is an order on the series that it names, and so keeps its place among
-        the verbs that move that series."""
+        """Whether the verb is an order or a report on the series that it names, and so keeps its
+        place among the verbs that move that series."""
+        if self.changes:
+            return True
         return self.subject == "SERIES" and any(sent.body.RESTRAINT for sent in self.transactions)
 
     @property

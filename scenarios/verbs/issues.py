@@ -26,6 +26,7 @@ from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE, PAR
+from scenarios.verbs.reports import Reports
 from scenarios.verbs.spec import Need, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
@@ -38,6 +39,7 @@ class Issues:
         surroundings: Surroundings,
         names: Names,
         cash_accounts: CashAccounts,
+        reports: Reports,
         notes: list[tuple[Verb, str]],
     ) -> None:
         """The choices that the author of a verb may not expect are appended to ``notes``."""
@@ -45,6 +47,7 @@ class Issues:
         self._days: Final = surroundings.days
         self._names: Final = names
         self._cash_accounts: Final = cash_accounts
+        self.reports: Final = reports
         self._notes: Final = notes
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
         """By commodity series: the time and the weight of each issue so far."""
@@ -114,6 +117,12 @@ class Issues:
             raise VerbError("rate", f"{series.id} bears no interest; remove rate")
         body = tx.CommodityMint(series=series.id, account=account.id, amount=goods.amount)
         mint = Part(self._sender(verb, series), body, (self._names.with_role("sbp"),))
+        if report := self.reports.latest(series.id, at_us):
+            parts = [*self._fixing(verb, series, at_us), mint]
+            if self._surroundings.today(report.at_us) < self._surroundings.today(at_us):
+                # The ledger mints only against a recent statement of the vault.
+                parts.insert(0, Part(report.vault, tx.VaultReport(series=series.id)))
+            return parts
         if series.id in self._surroundings.attested:  # Another would replace the scenario's own.
             return [*self._fixing(verb, series, at_us), mint]
         vault = self._names.with_role("vault")

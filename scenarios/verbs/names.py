@@ -172,7 +172,8 @@ class Names:
         if amount.asset not in self.currencies and amount.asset not in self.series:
             hint = did_you_mean(amount.asset, [*self.currencies, *self.series])
             raise VerbError(field, f"unknown currency or series {quoted(amount.asset)}{hint}")
-        if not 0 < amount.minor <= MAX_AMOUNT:
+        is_empty_vault = field == "attest" and amount.minor == 0
+        if not (0 < amount.minor <= MAX_AMOUNT or is_empty_vault):
             raise VerbError(field, "expected an amount above zero, of at most 10^17 minor units")
         return Money(amount.asset, amount.minor)
 

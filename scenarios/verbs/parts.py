@@ -9,12 +9,17 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import Series
+from scenarios.errors import did_you_mean, quoted
 from scenarios.values.derived_ids import MAX_ID_LENGTH, opening_ids
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Fallback, Lane, Need, Verb, VerbError
 
 FREEZE_ORDER: Final = "freeze"
 """The order reference of every freeze, by which ``unfreeze`` finds it."""
+_AUTHORITIES: Final = ("pvara", "sbp", "mof")
+"""The ledger roles of which two must sign a halt, in the order in which a co-signer is sought. The
+ministry comes last, because it trades, and a signer's own business waits for the order."""
 
 
 class Part(msgspec.Struct, frozen=True):
@@ -49,6 +54,23 @@ def restraint(names: Names, verb: Verb, order: type[tx.FreezeOrder | tx.Unfreeze
     else:
         body = order(account=verb.subject, order=FREEZE_ORDER)
     return Part(authority(names, verb), body)
+
+
+def named_series(names: Names, verb: Verb) -> Series:
+    """The series that follows a verb. Raises ``VerbError`` if there is no such series."""
+    if verb.subject not in names.series:
+        hint = did_you_mean(verb.subject, names.series)
+        raise VerbError(verb.kind, f"unknown series {quoted(verb.subject)}{hint}")
+    return names.series[verb.subject]
+
+
+def trading_order(names: Names, verb: Verb, order: type[tx.SeriesHalt | tx.SeriesResume]) -> Part:
+    """The order of a ``halt`` or a ``resume``, which an authority of another role co-signs."""
+    body, sender = order(series=named_series(names, verb).id), authority(names, verb)
+    others = [role for role in _AUTHORITIES if role != names.roles[sender]]
+    # If the market has none of them, ``with_role`` asks for the first.
+    role = next((role for role in others if role in names.roles.values()), others[0])
+    return Part(sender, body, (names.with_role(role),))
 
 
 def authority(names: Names, verb: Verb, role: str = "sbp") -> str:

@@ -7,7 +7,8 @@ Verbs keep their order by three rules:
 - Two verbs with ``at`` follow the plan's order, which goes on past an absent party.
 - A verb with ``wait = false`` waits for no other verb.
 
-For these rules, a ``restrict`` shares a party with every verb that moves its series.
+For these rules, a ``restrict``, ``halt``, ``resume`` or ``attest`` shares a party with every verb
+that moves its series.
 
 Under each rule, a verb also waits for the onboarding and licensing of its parties, and changes of
 one licence or of the seats keep their order (``chainsim.simulation.dispatch.verb_order``).
@@ -32,11 +33,10 @@ from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
 from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
+from scenarios.verbs.reports import Reports
 from scenarios.verbs.spec import PlannedVerb, Purchase, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 from scenarios.verbs.table import GOVERNANCE, VERBS
-
-_PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing, tx.RulesUpgrade)
 
 
 class Expansion(NamedTuple):
@@ -57,8 +57,11 @@ class Planner:
         self.notes: Final[list[tuple[Verb, str]]] = []
         """The choices that the author of a verb may not expect."""
         self.cash_accounts: Final = CashAccounts(surroundings, self.names)
-        self._issues: Final = Issues(surroundings, self.names, self.cash_accounts, self.notes)
         self.governance: Final = Governance(surroundings, self.names)
+        self.reports: Final = Reports(surroundings, self.names, self.governance)
+        self._issues: Final = Issues(
+            surroundings, self.names, self.cash_accounts, self.reports, self.notes
+        )
         self._planning: Final = Planning(
             surroundings, self.names, self.cash_accounts, self._issues, self.governance
         )
@@ -77,6 +80,7 @@ class Planner:
     def foresee(self, verbs: Sequence[Verb]) -> None:
         """Take account of verbs that begin earlier than others, but are planned after them."""
         self._issues.foresee(verbs)
+        self.reports.foresee(verbs)
         for verb in verbs:
             if verb.at is not None and any(getattr(verb, kind) for kind in GOVERNANCE):
                 self._foreseen.insert(0, verb)
@@ -108,7 +112,7 @@ class Planner:
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
         owner = kind.owner(self._planning, verb)
         planned = PlannedVerb(id_, verb, owner, verb.wait, kind.is_governance, kind.is_payment)
-        planned = replace(planned, restrains_series=kind.restrains_series)
+        planned = replace(planned, restrains_series=kind.restrains_series, changes=kind.changes)
         first = self._referenced.get((planned.owner, verb.reference or ""))
         if first is None or (first.verb.is_payment and planned.is_payment):
             expansion = self._expanded(planned, at_us)  # The ledger itself compares two payments.
@@ -140,7 +144,7 @@ class Planner:
             # The reference goes on the first transaction of the business itself, so that the ledger
             # refuses a used one before anything is reserved. The ledger keeps references by sender,
             # so a transaction that the central bank sends for another party names that party.
-            index = next(n for n, it in enumerate(untimed) if type(it.body) not in _PREPARATIONS)
+            index = next(n for n, part in enumerate(untimed) if not _is_preparation(part.body))
             is_own = untimed[index].sender == planned.owner
             untimed[index] = replace(untimed[index], reference=verb.reference if is_own else key)
         planned = replace(
@@ -310,6 +314,13 @@ class Planner:
             at_us = self._taken_us[at_us]
         self._taken_us[from_us] = self._taken_us[at_us] = at_us + 1
         return at_us
+
+
+def _is_preparation(body: tx.Body) -> bool:
+    """Whether a transaction only makes the business of its verb possible."""
+    if isinstance(body, tx.VaultReport):
+        return body.amount is None  # It confirms the stock for an issue.
+    return isinstance(body, tx.VaultAttest | tx.PriceFixing | tx.RulesUpgrade)
 
 
 def _binding(expanded: list[Part]) -> int:

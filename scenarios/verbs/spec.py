@@ -81,8 +81,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The amount of debt, a commodity or cash to create. Debt is sold in an offer that settles at
     once, and takes orders only through the buyer's firm; if other orders take a share, the step
     fails with ``E_AMOUNT``. The buyer pays ``price`` plus accrued interest. A commodity or cash is
-    minted without payment. The vault attests a commodity's reserves, unless a workload attests
-    them. Example: ``{ issue = "1000 USD BOND", to = "alice" }``,
+    minted without payment. The vault attests a commodity's reserves, unless a workload or an
+    ``attest`` states them. Example: ``{ issue = "1000 USD BOND", to = "alice" }``,
     ``{ issue = "5 oz GOLD", to = "alice" }``"""
     pay: str | None = None
     """The amount of any asset to transfer, without queueing. Example:
@@ -93,6 +93,10 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     redeem: str | None = None
     """The amount of a commodity or cash to withdraw from the ledger. Debt is repaid by the
     ``coupons`` workload instead. Example: ``{ redeem = "1 oz GOLD", from = "bob" }``"""
+    attest: str | None = None
+    """The stock of a commodity that its vault holds now, whether more or less than before, or zero.
+    Later issues add nothing to it. The verb needs rules version 11. Example:
+    ``{ attest = "4 oz GOLD" }``"""
     freeze: str | None = None
     """The party or account to freeze, by order of the central bank. Example:
     ``{ freeze = "bob" }``"""
@@ -100,10 +104,14 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party or account to release from a ``freeze``. Example: ``{ unfreeze = "bob" }``"""
     restrict: str | None = None
     """The series whose limits on holders change. A limit that is left out stays, and ``"none"``
-    lifts one. The verb needs rules version 10. In the dashboard and the test kit, it first upgrades
-    older rules, and warns if other rules change too. In the order of verbs, the series counts as a
-    party. A new ``hold_days`` binds only later purchases. Example:
-    ``{ restrict = "BOND", max_abroad = "20%" }``"""
+    lifts one. The verb needs rules version 10. A new ``hold_days`` binds only later purchases.
+    Example: ``{ restrict = "BOND", max_abroad = "20%" }``"""
+    halt: str | None = None
+    """The series in which all transfers, trades, issues and buy-backs stop, by order of the central
+    bank and a second authority. Coupons, repayment, a ``redeem``, a ``move`` and a seizure go on.
+    The verb needs rules version 11. Example: ``{ halt = "GOLD" }``"""
+    resume: str | None = None
+    """The series to release from a ``halt``. Example: ``{ resume = "GOLD" }``"""
     onboard: Name | None = None
     """The id of the party to register. For an investor, the custodian in ``by`` does so, and opens
     ``ID/cash``. With ``as``, the party is an ``exchange``, ``bank`` or ``registrar``; a bank also
@@ -349,7 +357,7 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     commodity: str = ""
     """The commodity that it issues, if any."""
     series: str = ""
-    """The series that it moves or restricts, if any."""
+    """The series that it moves or changes, if any."""
     purchase: Purchase | None = None
     """The debt that it issues, if any."""
     lanes: tuple[Lane, ...] = ()
@@ -359,4 +367,5 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     is_conflict: bool = False
     """Whether that verb does other business, so that this one is no repetition of it."""
     restrains_series: bool = False
-    """As its ``VerbKind`` declares."""
+    changes: str = ""
+    """As its ``VerbKind`` declares, like ``restrains_series``."""

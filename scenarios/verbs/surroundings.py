@@ -46,6 +46,8 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     hours: OpeningHours | None
     attested: Collection[object]
     """The ids of the series for which a workload states what the vault attests."""
+    scripted_reports: Sequence[PlannedChange]
+    """The VAULT_REPORT transactions of scripts."""
     open_days: int
     """The number of business days that workloads open."""
     stray_opening_us: int | None

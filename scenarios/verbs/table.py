@@ -6,8 +6,10 @@ from typing import Final
 
 from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.kinds.admit import ADMIT
+from scenarios.verbs.kinds.attest import ATTEST
 from scenarios.verbs.kinds.expel import EXPEL
 from scenarios.verbs.kinds.freeze import FREEZE
+from scenarios.verbs.kinds.halt import HALT
 from scenarios.verbs.kinds.issue import ISSUE
 from scenarios.verbs.kinds.license import LICENSE
 from scenarios.verbs.kinds.move import MOVE
@@ -15,6 +17,7 @@ from scenarios.verbs.kinds.onboard import ONBOARD
 from scenarios.verbs.kinds.pay import PAY
 from scenarios.verbs.kinds.redeem import REDEEM
 from scenarios.verbs.kinds.restrict import RESTRICT
+from scenarios.verbs.kinds.resume import RESUME
 from scenarios.verbs.kinds.revoke import REVOKE
 from scenarios.verbs.kinds.sell import SELL
 from scenarios.verbs.kinds.suspend import SUSPEND
@@ -25,9 +28,12 @@ _KINDS: Final[tuple[VerbKind, ...]] = (
     PAY,
     SELL,
     REDEEM,
+    ATTEST,
     FREEZE,
     UNFREEZE,
     RESTRICT,
+    HALT,
+    RESUME,
     ONBOARD,
     LICENSE,
     SUSPEND,

@@ -17,6 +17,7 @@ from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
+from scenarios.workload.verbs import planner_after
 
 ROLES = ("sbp", "mof", "vault")
 """The ledger roles needed to fix the price, mint and attest."""
@@ -30,7 +31,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
     bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
-    ``calendar.hours``, these fractions refer to the opening hours.
+    ``calendar.hours``, these fractions refer to the opening hours. After an ``attest`` of the
+    series, the vault only confirms each day what is left of the stock that it reported.
     """
 
     NEEDS_DAYS = True
@@ -74,12 +76,17 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         sbp, mof, vault = (context.sender(role) for role in ROLES)
         owner = next((it.owner for it in genesis.accounts if it.id == self.account), "")
         metal = context.definitions()[self.series].series.metal
+        reports = planner_after(context, len(context.workloads)).reports
         left = self.bars * self.bar
         for number, (at_us, day) in enumerate(islice(context.days(self.start), self.count)):
             price = tx.PriceFixing(date=day, metal=metal, price_e4=ten_thousandths(self.price))
             yield Submission.of(at_us + _ATTEST_US, sbp, price)
             if number not in self.silent:
-                yield Submission.of(at_us + _ATTEST_US, vault, self._attestation(left))
+                is_reported = reports.latest(self.series, at_us + _ATTEST_US) is not None
+                body = (
+                    tx.VaultReport(series=self.series) if is_reported else self._attestation(left)
+                )
+                yield Submission.of(at_us + _ATTEST_US, vault, body)
             whole_day = at_us, at_us + context.day_us
             opens_us, closes_us = hours.of_day_at(at_us + _ATTEST_US) if hours else whole_day
             if self.account:

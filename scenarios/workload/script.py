@@ -149,7 +149,14 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     def changes(self, keys: Keys) -> Iterator[PlannedChange]:
         """Yield the steps that are meant to change parties, accounts, licences or seats."""
-        for step in self._accepted(*REGISTERED_TYPES):
+        return self._meant(keys, *REGISTERED_TYPES)
+
+    def reports(self, keys: Keys) -> Iterator[PlannedChange]:
+        """Yield the steps in which a vault is meant to report its stock."""
+        return self._meant(keys, "VAULT_REPORT")
+
+    def _meant(self, keys: Keys, *types: str) -> Iterator[PlannedChange]:
+        for step in self._accepted(*types):
             if (body := _body_of(step, keys, lambda *_: None)) is not None:
                 yield PlannedChange(step.at, step.from_, body, f"a scripted {step.tx}")
 

@@ -35,6 +35,7 @@ STEPS = (
 
 def example_step(name):
     values = {"amount": "10 USD", "goods": "BOND", "payer": "bank-a", "payee": "bank-b"}
+    values["stock"] = "100 oz GOLD"
     verb = read_verb(name, VERBS[name].example.format(**values).split())
     return {key: value for key, value in msgspec.to_builtins(verb).items() if value}
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import msgspec
 
 from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, split_commands
@@ -156,8 +158,12 @@ def _verb_examples(run: Setup) -> dict[str, str]:
         return {}
     payer, payee, amount = parties[0], parties[1], f"10 {cash[0].asset}"
     goods = genesis.series[0].id if genesis.series else genesis.currencies[-1]
-    return {
-        name: verb.example.format(amount=amount, goods=goods, payer=payer, payee=payee)
-        for name, verb in VERBS.items()
-        if verb.example
-    }
+    words = {"amount": amount, "goods": goods, "payer": payer, "payee": payee}
+    if commodity := next((series for series in genesis.series if series.metal), None):
+        words["stock"] = f"100 {Names(genesis).units[commodity.id]} {commodity.id}"
+    examples = {}
+    for name, verb in VERBS.items():
+        if verb.example:
+            with suppress(KeyError):  # The market has nothing for one of its words.
+                examples[name] = verb.example.format_map(words)
+    return examples

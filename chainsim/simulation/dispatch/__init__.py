@@ -27,7 +27,7 @@ shows that the steps planned before it have brought them.
 keeps it meanwhile, and ``verb_deadlines`` ends the wait. ``verb_progress`` takes each ``verb_run``
 to its outcome, and ``verb_order`` keeps verbs in order while a party is absent.
 ``moves`` gives the transfers of a ``move`` their amounts, and ``purchases`` chooses the account
-that pays for a deal if the usual one can't.
+that pays for a deal if the usual one can't. ``stock_counts`` completes a vault's report.
 ``permissions`` follows the ledger's parties, licences and seats. ``governance_order`` makes verbs
 wait for changes of those, and ``seat_changes`` ends a verb once its change of seats is in force.
 ``admissions`` holds the vote on a seat until ``candidates`` shows that its node follows the chain.

@@ -16,6 +16,7 @@ from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.purchases import Purchases
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
+from chainsim.simulation.dispatch.stock_counts import StockCounts
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
@@ -35,6 +36,7 @@ class Attempts:
         funds: Funds,
         moves: Moves,
         purchases: Purchases,
+        counts: StockCounts,
         auctions: Auctions | None,
         arrears: Arrears | None,
         answer_us: int,
@@ -50,6 +52,7 @@ class Attempts:
         self._funds: Final = funds
         self._moves: Final = moves
         self._purchases: Final = purchases
+        self._counts: Final = counts
         self._auctions: Final = auctions
         self._arrears: Final = arrears
         self._answer_us: Final = answer_us
@@ -77,6 +80,8 @@ class Attempts:
     def _operation(self, step: DispatchStep) -> bytes:
         if step.plan.is_move:
             return self._moves.operation(step)
+        if step in self._counts:
+            return self._counts.operation(step)
         if step.plan.verb:  # Its close follows its bid, so only a cash account may change.
             return self._purchases.operation(step)
         if self._arrears and (operation := self._arrears.operation(step)):

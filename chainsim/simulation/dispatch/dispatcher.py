@@ -33,6 +33,7 @@ from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
+from chainsim.simulation.dispatch.stock_counts import StockCounts
 from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
@@ -75,6 +76,7 @@ class Dispatcher:
         self._day_end: Final = DayEnd()
         self._permissions: Final = permissions or Permissions(Register((), genesis))
         self._moves: Final = Moves(self._funds, self._permissions.register)
+        self._counts: Final = StockCounts()
         self._newcomers: Final = Newcomers(self._permissions.register)
         self._auctions: Final = (
             Auctions(genesis, settings.answer_us) if genesis and self._senders else None
@@ -111,6 +113,7 @@ class Dispatcher:
             funds=self._funds,
             moves=self._moves,
             purchases=self._verbs.purchases,
+            counts=self._counts,
             auctions=self._auctions,
             arrears=self._arrears,
             answer_us=settings.answer_us,
@@ -178,6 +181,7 @@ class Dispatcher:
             return
         self._funds.on_block(event.block)
         self._moves.on_block(event.block)
+        self._counts.on_block(event.block)
         if self._senders:
             self._attempts.on_block(now_us, event.block)
         self._verbs.candidates.on_block(now_us, event.block.header.height)
@@ -223,6 +227,7 @@ class Dispatcher:
     def _on_due(self, now_us: int, step: DispatchStep) -> None:
         if self._arrears:
             self._arrears.on_due(step)
+        self._counts.on_due(step)
         self._verbs.on_due(now_us, step)
         if step.place is None:
             if step.client in self._senders:

@@ -104,7 +104,7 @@ class Resending:
 
     def awaited_before(self, step: DispatchStep, *, is_covered: bool) -> DispatchStep | None:
         """For a step that gets only one attempt: an earlier deferred step that may bring its funds,
-        unless it ``is_covered``, or that may lift a freeze or a pause."""
+        unless it ``is_covered``, or that may lift a freeze, a halt or a pause."""
         keys = remedies.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
         if step.plan.need and not is_covered:
             keys += (("account", step.plan.need.account), ("name", step.plan.need.account))
@@ -112,7 +112,7 @@ class Resending:
             for earlier in self._open.steps.get(key, ()):
                 if earlier.index >= step.index:
                     break
-                if not is_covered or earlier.plan.type in ("UNFREEZE", "UNPAUSE"):
+                if not is_covered or earlier.plan.type in ("UNFREEZE", "UNPAUSE", "SERIES_RESUME"):
                     return earlier
         return None
 

@@ -25,8 +25,10 @@ class VerbOrder:
         """By commodity: its last ordered issue."""
         self._attestations: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By commodity: the last attestation of any verb."""
+        self._statements: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
+        """By series: the last attestation or report of any verb."""
         self._restrictions: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By series: its ``restrict`` verbs, unless they are over."""
+        """By series: the orders and reports on it, unless they are over."""
         self._dealings: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By series: the other ordered verbs that move it, unless they are over."""
         self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
@@ -43,7 +45,15 @@ class VerbOrder:
             # Each attestation replaces the one before it, so all keep their order, even those of
             # verbs that otherwise wait for none. A client's requests may overtake each other.
             earlier |= self._attestations[verb.commodity]
-            self._attestations[verb.commodity] = {run: step}
+            self._attestations[verb.commodity] = self._statements[verb.series] = {run: step}
+        elif step.plan.type == "VAULT_REPORT":
+            earlier |= self._statements[verb.series]
+            self._statements[verb.series] = {run: step}
+        elif step.plan.type == "COMMODITY_REDEEM" and step.place is not None:
+            # The vault co-signs, and would deliver nothing that it has found missing.
+            for other, last in self._statements[verb.series].items():
+                if other.verb.spec.attest and last.place is not None:
+                    earlier[other] = last
         if verb.is_payment and verb.spec.reference:
             # A repetition that overtook a payment which waits for its money would be refused, and
             # the ledger would keep that result for both.
@@ -72,7 +82,7 @@ class VerbOrder:
         return list(earlier.items())
 
     def _enter_series(self, run: VerbRun, step: DispatchStep) -> dict[VerbRun, DispatchStep]:
-        """Order a verb among the changes of its series' limits."""
+        """Order a verb among the orders and reports on its series."""
         verb = run.verb
         restrictions, dealings = self._restrictions[verb.series], self._dealings[verb.series]
         # A verb that has begun takes no new turn, or two verbs could wait for each other.
@@ -80,9 +90,11 @@ class VerbOrder:
         earlier: dict[VerbRun, DispatchStep] = {}
         if verb.restrains_series:
             restrictions[run] = step
-            # The last change must prevail, even among those that otherwise wait for nothing.
             for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):
-                if (last.place is None) == (step.place is None):
+                # The last change must prevail, even among those that otherwise wait for nothing.
+                # But a timed halt need not wait for the report of an absent vault.
+                is_bound = verb.wait or other.verb.changes == verb.changes
+                if is_bound and (last.place is None) == (step.place is None):
                     earlier[other] = last
             if verb.wait:
                 earlier |= dealings

@@ -24,6 +24,8 @@ from scenarios.plan.remedies import has_reference
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
 """The steps of other workloads without which an issue or a dated sale may be refused."""
+_STATEMENTS: Final = ("VAULT_ATTEST", "VAULT_REPORT")
+"""The steps of other workloads that would replace a report which overtook them."""
 
 
 class VerbWaits:
@@ -47,16 +49,21 @@ class VerbWaits:
         self._permissions: Final = permissions
         self._opening: Final[dict[DispatchStep, None]] = {}
         """The due and unfinished steps of a day's opening."""
+        self._statements: Final[dict[DispatchStep, None]] = {}
+        """Likewise, the statements of vaults."""
 
     def on_due(self, step: DispatchStep) -> None:
         """Note a step outside verbs, for which verbs may have to wait."""
         if step.place and step.plan.type in _OPENING:
             self._opening[step] = None
+        if step.place and step.plan.type in _STATEMENTS:
+            self._statements[step] = None
         self._progress.governance.on_due(step)
 
     def on_done(self, step: DispatchStep) -> None:
         """Forget a step outside verbs."""
         self._opening.pop(step, None)
+        self._statements.pop(step, None)
         self._progress.governance.on_done(step)
 
     def wait(self, now_us: int, run: VerbRun, step: DispatchStep) -> DispatchStep | None:
@@ -85,6 +92,8 @@ class VerbWaits:
             yield run.steps[run.steps.index(step) - 1]
         if step.place is None and _needs_its_day(run, step):
             yield from (other for other in self._opening if other.plan.at_us <= step.plan.at_us)
+        if step.place is None and run.verb.spec.attest:
+            yield from (other for other in self._statements if other.plan.at_us < step.plan.at_us)
         # Even an overdue expulsion waits for these, since the ledger would refuse it.
         yield from (other.steps[-1] for other in run.withdrawn if other.is_before_vote)
         if not run.is_overdue:
@@ -158,7 +167,7 @@ def _unfinished_onboardings(run: VerbRun) -> Iterator[DispatchStep]:
 
 def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:
     """Whether a step waits for its business day even outside the plan's order."""
-    if run.verb.spec.issue:
+    if run.verb.spec.issue or run.verb.spec.attest:
         return step.plan.type != "CASH_MINT"
     # A dated sale would reserve both legs, and then be refused for settling too early.
     proposal = body_of(step.plan) if step.plan.priced_on else None

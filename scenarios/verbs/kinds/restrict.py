@@ -6,19 +6,15 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, UNKNOWN_COUNTRY
-from scenarios.errors import did_you_mean, quoted
 from scenarios.values.units import LIFTED, ten_thousandths, without_percent_sign
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
-from scenarios.verbs.parts import Part
+from scenarios.verbs.parts import Part, named_series
 from scenarios.verbs.spec import Verb, VerbError
 
 
 def _issuer(planning: Planning, verb: Verb) -> str:
     names = planning.names
-    if verb.subject not in names.series:
-        hint = did_you_mean(verb.subject, names.series)
-        raise VerbError("restrict", f"unknown series {quoted(verb.subject)}{hint}")
-    return names.owner(names.series[verb.subject].issuer_account, "")
+    return names.owner(named_series(names, verb).issuer_account, "")
 
 
 def _sender(planning: Planning, verb: Verb) -> str:
@@ -66,4 +62,5 @@ RESTRICT: Final = VerbKind(
     transactions=(Sent(tx.SeriesRestrict),),
     owner=_sender,
     parts=_parts,
+    changes="limits",
 )

@@ -46,6 +46,10 @@ CASES = {
         pay("eve", "north"),
     ],
     "PAUSE": [order("regulator", "PAUSE", {}, "cb"), pay("eve", "north")],
+    "SERIES_HALT": [
+        {"at": "3s", "halt": "BOND", "by": "regulator"},
+        pay("north", "eve", "30m USD BOND"),
+    ],
     "SERIES_RESTRICT": [
         {"at": "3s", "restrict": "BOND", "max_abroad": "1%"},
         pay("north", "eve", "30m USD BOND"),

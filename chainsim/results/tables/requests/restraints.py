@@ -19,6 +19,8 @@ from scenarios.plan.remedies import UNFUNDED
 
 _BETWEEN_PARTIES: Final = ("transfer", "payment", "trade", "allotment")
 """The kinds of row for which both sides must be admitted. A holder's income needs no such thing."""
+_HALTED: Final = (*_BETWEEN_PARTIES, "mint", "buy-back")
+"""The kinds of row that a halt of their series stops."""
 
 
 def stopped_party(order: RequestRow, body: tx.Body, row: Movement, table: SettlementTable) -> str:
@@ -26,6 +28,8 @@ def stopped_party(order: RequestRow, body: tx.Body, row: Movement, table: Settle
     assert order.plan is not None
     if isinstance(body, tx.SeriesRestrict):
         return _bound_buyer(body, order.plan.party, row, table)
+    if isinstance(body, tx.SeriesHalt):
+        return _halted_party(body, row, table)
     for account in row.amounts:
         legs = list(row.legs(account))
         if row.kind not in _BETWEEN_PARTIES:
@@ -79,6 +83,18 @@ def _settles_anyway(order: RequestRow, row: Movement, table: SettlementTable) ->
     origin = row.plan.origin
     is_earlier = origin is not None and origin.due_us <= order.due_us
     return table.suspended_deals_settle and row.kind in ("trade", "allotment") and is_earlier
+
+
+def _halted_party(order: tx.SeriesHalt, row: Movement, table: SettlementTable) -> str:
+    """The party that gave the series to another in a row, or to which it was issued; else empty."""
+    if row.kind not in _HALTED:
+        return ""
+    for account in row.amounts:
+        for leg in row.legs(account):
+            giver, taker = table.owner(leg.source), table.owner(leg.target)
+            if leg.asset == order.series and giver != taker:
+                return giver or taker
+    return ""
 
 
 def _bound_buyer(

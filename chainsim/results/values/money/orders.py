@@ -23,7 +23,7 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
     authority: str
     reference: str = ""
     """Empty if the order has none, or if this value stands for several orders. That of a
-    restriction is its series."""
+    restriction or a halt is its series."""
 
     @property
     def family(self) -> AuthorityOrder:

@@ -54,6 +54,8 @@ class Blocking:
         """The latest revocation of a minter's authority, by party and currency, unless renewed."""
         self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
         """By series and code of refusal: the order that has set a limit which is in force."""
+        self._halts: Final[dict[str, AuthorityOrder]] = {}
+        """By series: the latest halt, which may have been lifted."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
         """By series: when its limits on holders were changed."""
         self._matches: Final = set[Digest]()
@@ -111,6 +113,8 @@ class Blocking:
             self._revoked[body.subject, body.topic, body.scope] = order
         elif isinstance(body, tx.MinterRevoke):
             self._minting_bans[target, body.currency] = order
+        elif isinstance(body, tx.SeriesHalt):
+            order = self._halts[body.series] = replace(order, reference=body.series)
         elif isinstance(body, tx.KeyRecover):
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
@@ -285,6 +289,8 @@ class Blocking:
                 yield self._latest.get(("LICENCE_SET", firm.id))
         if books.paused_since_us is not None:
             yield self._latest.get(("PAUSE", ""))
+        if leg.asset in self._halts and books.securities[leg.asset].halted:
+            yield self._halts[leg.asset]
 
     def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
         """The revocations of claims that a leg needs, and that no other issuer has made."""

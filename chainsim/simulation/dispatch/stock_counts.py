@@ -1,0 +1,79 @@
+"""Gives the report of an ``attest`` the total that had been redeemed when its vault counted.
+
+The ledger deducts all further redemptions from the reported stock, so a late report brings no
+delivered stock back. The plan can't know that total, because a redemption may fail or be late.
+
+The vault counts when the report is due, even if its client is down. But if the report waits for an
+earlier redemption that is under way, the count is taken to follow that redemption.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.simulation.dispatch.steps import DispatchStep
+from nodes.block import Block
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.codes import OK
+from scenarios.plan.order import body_of
+
+
+class _Count(NamedTuple):
+    """The redemptions of a series at the moment when a report was due."""
+
+    redeemed: int
+    under_way: dict[DispatchStep, int]
+    """The ordered redemptions that were due and in no block yet, with their amounts."""
+
+
+class StockCounts:
+    """Follows the redemptions of each commodity series."""
+
+    def __init__(self) -> None:
+        self._redeemed: Final = Counter[str]()
+        """By series: the ledger's total, as the latest block shows it."""
+        self._under_way: Final = defaultdict[str, dict[DispatchStep, int]](dict)
+        self._counts: Final[dict[DispatchStep, _Count]] = {}
+        """By the report of each ``attest`` that has become due."""
+
+    def __contains__(self, step: DispatchStep) -> bool:
+        return step in self._counts
+
+    def on_due(self, step: DispatchStep) -> None:
+        """Note a redemption, or take the count for a report."""
+        verb = step.plan.verb
+        if step.plan.type == "COMMODITY_REDEEM" and step.place is not None:
+            if isinstance(body := body_of(step.plan), tx.CommodityRedeem):
+                self._under_way[body.series][step] = body.amount
+        elif step.plan.type == "VAULT_REPORT" and verb and verb.spec.attest:
+            under_way = dict(self._under_way[verb.series]) if step.place else {}
+            self._counts[step] = _Count(self._redeemed[verb.series], under_way)
+
+    def on_block(self, block: Block) -> None:
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            body = tx.decode_body(request.operation) if receipt.type == "COMMODITY_REDEEM" else None
+            if not isinstance(body, tx.CommodityRedeem):
+                continue
+            # A refusal has no total, and neither has a receipt under rules before version 11.
+            if total := dict(receipt.data).get("redeemed"):
+                self._redeemed[body.series] = int(total)
+            under_way = self._under_way[body.series]
+            if step := next(
+                (step for step in under_way if step.operation == request.operation), None
+            ):
+                del under_way[step]
+
+    def operation(self, step: DispatchStep) -> bytes:
+        """The report of an ``attest`` as it would be sent now."""
+        redeemed, under_way = self._counts[step]
+        for redemption, amount in under_way.items():
+            # Only a strict verb waits for an absent holder, who otherwise comes after the count.
+            was_awaited = step.plan.ordering == "round" or not redemption.last_absent
+            if was_awaited and redemption.code == OK:
+                redeemed += amount
+        planned = tx.decode(step.plan.operation)
+        assert planned is not None
+        return replace(planned, body=replace(planned.body, redeemed=redeemed)).encode()

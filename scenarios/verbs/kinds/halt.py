@@ -1,0 +1,27 @@
+"""``halt``: stops the trading in one series."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
+from scenarios.verbs.parts import Part, authority, trading_order
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    return [trading_order(planning.names, request.verb, tx.SeriesHalt)]
+
+
+HALT: Final = VerbKind(
+    name="halt",
+    noun="halt",
+    subject="SERIES",
+    required=(),
+    optional=("by", "reference"),
+    example="{goods}",
+    transactions=(Sent(tx.SeriesHalt),),
+    owner=lambda planning, verb: authority(planning.names, verb),
+    parts=_parts,
+    changes="trading",
+)

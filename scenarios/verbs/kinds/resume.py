@@ -1,0 +1,27 @@
+"""``resume``: lifts a ``halt``."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
+from scenarios.verbs.parts import Part, authority, trading_order
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    return [trading_order(planning.names, request.verb, tx.SeriesResume)]
+
+
+RESUME: Final = VerbKind(
+    name="resume",
+    noun="end of a halt",
+    subject="SERIES",
+    required=(),
+    optional=("by", "reference"),
+    example="{goods}",
+    transactions=(Sent(tx.SeriesResume),),
+    owner=lambda planning, verb: authority(planning.names, verb),
+    parts=_parts,
+    changes="trading",
+)
