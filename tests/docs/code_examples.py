@@ -32,6 +32,8 @@ from tests.unit.ledger.support import (
     with_party,
     with_policies,
 )
+from tests.unit.ledger.test_commodity import attest, bar, mint, redeem
+from tests.unit.ledger.test_rules_v11 import minted, report
 
 PAY = {"source": "dealer-1/main", "target": "dealer-2/main"}
 
@@ -120,7 +122,13 @@ def e_amount() -> str:
 
 
 def e_backing() -> str:
-    """a bar that backs another series; more sukuk than the asset is worth"""
+    """a mint beyond the vault's stock, or during a reported shortfall; a redemption above the stock
+    that is left; a `VAULT_ATTEST` below the supply; a bar that backs another series; more sukuk
+    than the asset is worth"""
+    desk = minted()
+    assert mint(desk, 300_001) == attest(desk, bar("b-1")) == "E_BACKING"
+    report(desk, 0)
+    assert mint(desk, 1) == redeem(desk, 1, "vault") == "E_BACKING"
     desk = Desk()
     _send(desk, samples.attest_vault(desk))
     samples.define_gold(desk, id="gold-2")
@@ -234,6 +242,14 @@ def e_fx_stale() -> str:
     _send(desk, samples.allot_auction(desk))
     desk.open_day(SETTLEMENT_DAY)
     return desk.do("sbp", "AUCTION_SETTLE", auction="a").code
+
+
+def e_halted() -> str:
+    """a transfer, trade, issue, allotment or buy-back of a series that is halted"""
+    desk = Desk()
+    sample = samples.SAMPLES["DVP_SETTLE"][0](desk)
+    desk.ok("mof", "SERIES_HALT", "sbp", series=PIB.id)
+    return _send(desk, sample)
 
 
 def e_issuer() -> str:

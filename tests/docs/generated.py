@@ -279,7 +279,10 @@ GENERATED: dict[str, Callable[[], str]] = {
     "goaml-settings": run_folder_reference.goaml,
     "codes": lambda: table(
         ("code", "for example"),
-        [(f"`{code}`", example.__doc__ or "") for code, example in code_examples.EXAMPLES.items()],
+        [
+            (f"`{code}`", " ".join((example.__doc__ or "").split()))
+            for code, example in code_examples.EXAMPLES.items()
+        ],
     ),
     **command_reference.GENERATED,
     "attack-answers": lambda: members("answer", Answer),

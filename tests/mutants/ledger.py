@@ -1,4 +1,4 @@
-"""Mutants of the ledger that harm an owner, or get a limit wrong, while all balances still add up.
+"""Mutants of the ledger that harm an owner, or break a limit or a halt, while all balances add up.
 
 Run them with ``python -m chainsim mutants --module tests.mutants.ledger``.
 """
@@ -7,13 +7,16 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from nodes.ledger.compliance import claims, limits
+from nodes.ledger.compliance import claims, conditions, limits
 from nodes.ledger.context import TxContext
-from nodes.ledger.issuance import auction_outcome
+from nodes.ledger.issuance import auction_outcome, commodity, series
 from nodes.ledger.servicing import redemption
 from nodes.ledger.settlement import dvp, payments, restraint
 from tests.mutants import MONEY
 from tests.mutants.edits import Row, dropped_guard, table
+
+_SHORTFALL = "Refused(E_BACKING, details.SHORTFALL"
+_ONLY_NEW_DEALS = "ctx.balance(source.id, asset).reserved or check_not_halted(ctx, asset)"
 
 _ROWS: tuple[Row, ...] = (
     ("a bank accepts its own DvP", "consent", (dropped_guard(dvp, "accept", "E_ROLE"),)),
@@ -61,6 +64,21 @@ _ROWS: tuple[Row, ...] = (
         "a move between an investor's own accounts begins a holding period",
         "registers",
         ((TxContext, "_count", "if giver == taker:", "if source == target:"),),
+    ),
+    (
+        "a mint goes beyond the stock that the vault reported",
+        "securities",
+        ((series, "check_backing", f"raise {_SHORTFALL}", f"return {_SHORTFALL}"),),
+    ),
+    (
+        "an empty vault serves a redemption",
+        "securities",
+        ((commodity, "redeem", "> attestation.fine_units", "> attestation.fine_units > 0"),),
+    ),
+    (
+        "a trade that was accepted before a halt settles during it",
+        "restraints",
+        ((conditions, "check_rules", "check_not_halted(ctx, asset)", _ONLY_NEW_DEALS),),
     ),
 )
 

@@ -20,6 +20,7 @@ from typing import Annotated, Final
 
 import msgspec
 
+from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import whole
 from scenarios.values.units import Probability, Time
@@ -64,6 +65,12 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         plan = self.plan(context)
         for number, drafts in enumerate(plan.rounds):
             yield from (draft.submission(plan.time_us(number), context) for draft in drafts)
+
+    def rules_needed(self) -> int:
+        # Files that name "limits" keep the version, and so the chain id, that they were run with.
+        if isinstance(self.features, tuple) and {"halts", "shortfalls"}.intersection(self.features):
+            return max(RuleSet.halts.since, RuleSet.vault_reports.since)
+        return super().rules_needed()
 
     def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
         return True  # It may draw a fixing of any commodity on any day.

@@ -1,4 +1,4 @@
-"""The life cycle of tokenised metal: attestation, minting, trading and redemption."""
+"""The life cycles of tokenised metal: attestation, minting, trading, redemption and shortfalls."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
+from scenarios.workload.market.halts import halt_amid_deals
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.orders import freeze
 from scenarios.workload.market.participants import Lot, Trader
@@ -22,9 +23,7 @@ def commodities(cycle: Cycle) -> None:
     """Plan minting metal up to the attested weight, then selling, freezing or redeeming it."""
     plan, participants = cycle.plan, cycle.plan.participants
     mof, sbp = participants.mof, participants.sbp
-    unused = [s for s in plan.genesis.series if s.metal and s.id not in plan.claimed]
-    series = unused[0] if unused and plan.one_in(2) else define(cycle, "commodity")
-    plan.claim(series.id)
+    series = _claim_commodity(cycle)
     vault, holder = plan.stream.pick(participants.of_role("vault")), plan.trader()
     sold, kept = (plan.stream.between(1, 3) * plan.pick(1, 1, 1_000) for _ in range(2))
     minting = tx.CommodityMint(series=series.id, account=holder.securities, amount=sold + kept)
@@ -56,6 +55,59 @@ def commodities(cycle: Cycle) -> None:
     cycle.wrong_first(holder.id, [redemption], plan.stream.pick(participants.of_role("vault")))
     cycle.send(holder.id, redemption, vault, affects=(holder,))
     cycle.wrong(mof, [replace(minting, amount=1)], sbp)
+
+
+def shortfalls(cycle: Cycle) -> None:
+    """Plan that a vault loses stock, that holders run on it, and often that it is filled again."""
+    plan, participants = cycle.plan, cycle.plan.participants
+    mof, sbp = participants.mof, participants.sbp
+    series = _claim_commodity(cycle)
+    vault, holder = plan.stream.pick(participants.of_role("vault")), plan.trader()
+    supply, early = plan.stream.between(4, 9), plan.pick(0, 1, 2)
+    _attest(cycle, series, vault, supply)
+    minting = tx.CommodityMint(series=series.id, account=holder.securities, amount=supply)
+    cycle.send(mof, minting, sbp)
+    redemption = tx.CommodityRedeem(series=series.id, account=holder.securities, amount=1)
+    if early:
+        cycle.send(holder.id, replace(redemption, amount=early), vault)
+    if plan.one_in(3):
+        halt_amid_deals(cycle.branch(), Lot(holder, series, 1))
+    # A loss, and then perhaps a top-up, which may itself be too small.
+    totals = [plan.stream.between(early, supply - 1), supply + plan.pick(-1, 0, 2)]
+    for total in totals[: plan.pick(1, 2, 2)]:
+        _report_count(cycle, series, vault, total, early)
+        for _ in range(2):  # The first redemption races with the report.
+            cycle.add(holder.id, replace(redemption, amount=plan.stream.between(1, 4)), vault)
+            cycle.wait()
+        cycle.put(vault, tx.VaultReport(series=series.id))
+        cycle.send(mof, replace(minting, amount=1), sbp)
+
+
+def _report_count(cycle: Cycle, series: Series, vault: str, total: int, redeemed: int) -> None:
+    """Plan the report of a count by which the stock and all redemptions add up to ``total``.
+
+    It gets no near miss that the ledger would accept, so the last count is the vault's true stock.
+    """
+    plan, counted_us = cycle.plan, cycle.plan.time_us(cycle.round)
+    report = tx.VaultReport(series=series.id, amount=total, redeemed=0, counted_us=counted_us)
+    # The plan can't know whether the redemption succeeded, so it states the count both ways.
+    cycle.add(vault, report)
+    if redeemed:
+        cycle.add(vault, replace(report, amount=total - redeemed, redeemed=redeemed))
+    if cycle.misses():  # It comes again, when redemptions or a later count have overtaken it.
+        late = cycle.branch()
+        late.wait(plan.pick(1, 2, 5))
+        late.add(vault, report)
+    cycle.wrong(plan.stream.pick(plan.participants.of_role("vault")), [report])
+
+
+def _claim_commodity(cycle: Cycle) -> Series:
+    """Reserve a commodity of the genesis that no other life cycle uses, or plan a new one."""
+    plan = cycle.plan
+    unused = [s for s in plan.genesis.series if s.metal and s.id not in plan.claimed]
+    series = unused[0] if unused and plan.one_in(2) else define(cycle, "commodity")
+    plan.claim(series.id)
+    return series
 
 
 def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest) -> None:
@@ -107,5 +159,13 @@ FEATURES: Final = {
         14,
         (*ISSUER, "a vault"),
         2,
-    )
+    ),
+    "shortfalls": Feature(
+        shortfalls,
+        "VAULT_REPORT",
+        14,
+        (*ISSUER, "a vault"),
+        weight=2,
+        since=RuleSet.vault_reports.since,
+    ),
 }

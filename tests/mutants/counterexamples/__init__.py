@@ -98,19 +98,23 @@ def _only(*kinds: str) -> str:
     return f"explore.kinds={list(kinds)}"
 
 
+def _one_cycle(feature: str, rules_version: int) -> dict[str, object]:
+    """The sweep of a ledger alone, whose market has one life cycle and no near misses."""
+    settings = (
+        f"genesis.rules_version={rules_version}",
+        f'workload[0].features=["{feature}"]',
+        "workload[0].cycles=1",
+        "workload[0].near_misses=0",
+    )
+    return {"base": "explore-money", "strategy": "ledger", "settings": settings}
+
+
 QBFT = "consensus.protocol=qbft"
 _TWINS = {"base": "explore-twins", "strategy": "twins"}
 _MONEY = {"base": "explore-money"}
-_LIMITS = {
-    "base": "explore-money",
-    "strategy": "ledger",
-    "settings": (
-        "genesis.rules_version=10",
-        'workload[0].features=["limits"]',
-        "workload[0].cycles=1",
-        "workload[0].near_misses=0",
-    ),
-}
+_LIMITS = _one_cycle("limits", rules_version=10)
+_SHORTFALLS = _one_cycle("shortfalls", rules_version=11)
+_HALTS = _one_cycle("halts", rules_version=11)
 _UNJUSTIFIED = {"category": "unjustified-proposal", "settings": (QBFT,)}
 _LOCKED_OUT = {"check": "no-needless-view-change", "strategy": "random"}
 _ATTACKS = (_only(*ATTACKS), "explore.slow_network=0")
@@ -147,6 +151,9 @@ COUNTEREXAMPLES = (
     _mutant(".ledger", 608, check="eligibility", words="max_share", **_LIMITS),
     _mutant(".ledger", 609, check="eligibility", words="max_investors", **_LIMITS),
     _mutant(".ledger", 610, check="registers", words="as locks", **_LIMITS),
+    _mutant(".ledger", 611, check="securities", words="COMMODITY_MINT", **_SHORTFALLS),
+    _mutant(".ledger", 612, check="securities", words="in the vault", **_SHORTFALLS),
+    _mutant(".ledger", 613, check="restraints", words="DVP_SETTLE", **_HALTS),
     _mutant(".conformance", 701, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),

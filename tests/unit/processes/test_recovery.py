@@ -225,6 +225,11 @@ def test_recovered_ledger_and_its_audit_keep_counts_and_holding_periods() -> Non
     assert inherited_findings(1, 8, *limits) == []
 
 
+def test_recovered_ledger_and_its_audit_keep_shortfalls_and_halts() -> None:
+    features = ('workload[0].features=["shortfalls", "halts"]', "workload[0].cycles=4")
+    assert inherited_findings(1, 8, *features) == []
+
+
 def test_urgent_payments_keep_their_turn_in_a_recovered_state() -> None:
     queues = ("genesis.rules_version=7", 'workload[0].features=["queues"]', "workload[0].cycles=3")
     assert inherited_findings(3, 8, *queues) == []

@@ -73,6 +73,7 @@ class Conditions:
             if not self._has_old_attestation(series) or self._plan.one_in(3):
                 found += (*self._issue_limits(series, beyond), *self._holder_limits(series, beyond))
         found += self._shortages(beyond)
+        found += self._losses(beyond)
         for group in (list(self._revocations()), list(self._restrictions())):
             found += self._plan.stream.sample(group, len(group))
         return found
@@ -119,11 +120,33 @@ class Conditions:
         attestation = self._state.get((kinds.ATTESTATION, series.id))
         return attestation is not None and attestation.date < self._state.today()
 
+    def _losses(self, beyond: int) -> Iterator[Change]:
+        """Let each vault report only what the step redeems, or one unit less."""
+        for series in self._series:
+            stock = self._state.get((kinds.ATTESTATION, series.id))
+            if (
+                not stock
+                or not self._state.rules.vault_reports
+                or self._has_old_attestation(series)
+            ):
+                continue
+            postings = self._effect.postings
+            burned = -sum(posting.delta for posting in postings if posting.asset == series.id)
+            full = tx.VaultReport(
+                series=series.id, amount=stock.fine_units, redeemed=stock.redeemed or 0
+            )
+            yield _change("loss", stock.vault, replace(full, amount=max(0, burned - beyond)), full)
+
     def _restrictions(self) -> Iterator[Change]:
-        """Pause the ledger, and freeze, bar or suspend each account and party."""
+        """Pause the ledger, halt each series, and freeze, bar or suspend each account and party."""
         sbp, licensor, order = self._sbp, self._licensor, self._order
         pause, resume = (Draft(sbp, it, (licensor,)) for it in (tx.Pause(), tx.Unpause()))
         yield Change("pause", [pause], [resume])
+        if self._state.rules.halts:
+            for series in self._series:
+                halt = Draft(sbp, tx.SeriesHalt(series=series.id), (licensor,))
+                resumption = replace(halt, body=tx.SeriesResume(series=series.id))
+                yield Change("halt", [halt], [resumption])
         targets = [(it.id, "") for it in self._accounts] + [("", it) for it in self._owners]
         for account, owner in targets:
             freezing = tx.FreezeOrder(account=account, party=owner, order=order)

@@ -36,10 +36,12 @@ from scenarios.workload.market.plan import Draft, Plan
 
 MAX_UNITS: Final = 9
 """The largest opening holding of a series, in units of its denomination."""
+_LATER_FEATURES: Final = ("limits", "shortfalls", "halts")
+"""The life cycles that need recent rules, which ``_with_later_features`` adds."""
 _FEATURES: Final = [
     name
     for name, feature in FEATURES.items()
-    if name != "limits"  # See ``_with_limits``.
+    if name not in _LATER_FEATURES
     for _ in range(min(feature.rounds, 12) ** 2 // 12)
 ]
 """The kinds of life cycle. Long ones, which leave deals open, are listed more often."""
@@ -69,7 +71,7 @@ def small_market(scenario: Scenario) -> Scenario:
     scenario = _with_earlier_rules(replace(scenario, workload=(market,)))
     moved = at_end_of_month(scenario)
     small = _if_valid(moved, _small_genesis(moved, stream), stream) or scenario
-    return _with_limits(small) if is_drawn else small
+    return _with_later_features(small) if is_drawn else small
 
 
 def few_deals(scenario: Scenario) -> Scenario:
@@ -102,15 +104,16 @@ def with_rules(draft: Draft, plan: Plan) -> Draft:
     return replace(draft, body=replace(body, rules=rules))
 
 
-def _with_limits(scenario: Scenario) -> Scenario:
-    """Add limits on holders to one in three small markets whose rules have them. A stream of its
-    own leaves the deals of all other markets as they are."""
-    stream = Stream(scenario.seed, "explore/limits")
-    if rules_version(scenario) < FEATURES["limits"].since or stream.below(3):
-        return scenario
+def _with_later_features(scenario: Scenario) -> Scenario:
+    """Add each later life cycle to one in three small markets whose rules have it. A stream for
+    each leaves the deals of all other markets as they are."""
     [market] = scenario.workload
     assert isinstance(market, Market)
-    return replace(scenario, workload=(replace(market, features=(*market.features, "limits")),))
+    for name in _LATER_FEATURES:
+        is_known = rules_version(scenario) >= FEATURES[name].since
+        if is_known and not Stream(scenario.seed, f"explore/{name}").below(3):
+            market = replace(market, features=(*market.features, name))
+    return replace(scenario, workload=(market,))
 
 
 def _with_earlier_rules(scenario: Scenario) -> Scenario:

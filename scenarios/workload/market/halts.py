@@ -1,0 +1,69 @@
+"""The life cycle of a halt: deals in a series that begin before the halt, and during it."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.rules import RuleSet
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
+from scenarios.workload.market.offers import buy_back, sell
+from scenarios.workload.market.orders import seize
+from scenarios.workload.market.participants import Lot
+from scenarios.workload.market.payments import trade, transfer
+from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.terms import define
+
+
+def halts(cycle: Cycle) -> None:
+    """Plan a halt of a series that a trader holds, or else of a new one that is on sale."""
+    if lot := cycle.lot():
+        halt_amid_deals(cycle, lot)
+        return
+    series = define(cycle, "bond")
+    halt_amid_deals(cycle, sell(cycle.branch(), series)[0])
+
+
+def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
+    """Plan deals in ``lot``, a halt that interrupts them, more deals, and mostly a resumption."""
+    plan, series = cycle.plan, lot.series.id
+    authorities = [id_ for id_ in map(plan.participants.first, ("sbp", "mof", "pvara")) if id_]
+    sender, cosigner = plan.stream.sample(authorities, 2)
+    halt, resumption = tx.SeriesHalt(series=series), tx.SeriesResume(series=series)
+    _begin_deals(cycle, lot)
+    cycle.wrong(sender, [resumption], cosigner)
+    cycle.wait(plan.pick(0, 1, 2, 3))
+    cycle.send(sender, halt, cosigner)
+    cycle.wrong(cosigner, [halt], sender)
+    _begin_deals(cycle, lot)
+    cycle.wait(plan.pick(1, 2, 6))
+    if not plan.one_in(5):
+        cycle.send(cosigner, resumption, sender)
+
+
+def _begin_deals(cycle: Cycle, lot: Lot) -> None:
+    """Begin two deals of one unit each. A halt stops all of them but the seizure."""
+    unit = Lot(lot.holder, lot.series, lot.series.denomination)
+    for _ in range(2):
+        branch = cycle.branch()
+        match cycle.plan.pick("trade", "trade", "match", "transfer", "sale", "buy-back", "seizure"):
+            case "trade":
+                trade(branch, unit)
+            case "match":
+                matched_trade(branch, unit)
+            case "transfer":
+                transfer(branch, unit)
+            case "sale":
+                sell(branch, lot.series)
+            case "buy-back":
+                buy_back(branch, lot.series, [unit])
+            case _:
+                amount = tx.Money(lot.series.id, unit.amount)
+                seize(branch, lot.holder.securities, amount, cycle.plan.name("order"))
+
+
+FEATURES: Final = {
+    "halts": Feature(
+        halts, "SERIES_HALT SERIES_RESUME", 14, ISSUER, weight=2, since=RuleSet.halts.since
+    )
+}
