@@ -28,6 +28,7 @@ from scenarios.validation.expect import limit_warnings, placement_warnings
 from scenarios.validation.placement import city_warnings
 from scenarios.warning.backlog import backlog_warnings
 from scenarios.warning.behaviours import behaviour_warnings
+from scenarios.warning.besu_costs import besu_cost_advice
 from scenarios.warning.calendar_gaps import warn_of_calendar_gaps
 from scenarios.warning.closed_days import closed_day_warnings
 from scenarios.warning.collateral import collateral_warnings
@@ -208,5 +209,6 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: verb_warnings(valid.scenario),
     lambda valid: closed_day_warnings(valid.scenario, timetable_of(valid.scenario, drawn=False)),
     _unless_stored(lambda valid: few_leaders_advice(valid.scenario)),
+    _unless_stored(lambda valid: besu_cost_advice(valid.scenario)),
 )
 """The rules, in the order in which their warnings are reported."""

@@ -25,6 +25,21 @@ THEMIS = {4: (292_985, 2800), 8: (146_533, 1600), 16: (73_333, 800)}
 """Validators -> (requests per second, open requests)."""
 HOTSTUFF = {4: 114_833, 16: 120_154, 32: 61_385}
 BESU = 645
+BESU_BURSTS = (
+    ("fitted", 1000, (), 1.354, 442.5),
+    ("100/s", 100, (), 0.678, 93.7),
+    ("400/s", 400, (), 0.973, 323.0),
+    ("4 validators", 1000, ("validators=4",), 1.519, 397.6),
+    ("16 validators", 1000, ("validators=16",), 1.836, 321.9),
+    ("24 validators", 1000, ("validators=24",), 2.300, 266.9),
+    ("1 core", 1000, ("cpu.cores=1",), 2.169, 266.1),
+    ("16 cores", 1000, ("cpu.cores=16",), 1.121, 496.5),
+)
+"""Case, offered rate, settings, mean latency in seconds and transactions per second: the rows
+"open" in ``src/plotdata/`` of github.com/CaixiangFan/besu-benchmark, commit 6b9f704."""
+BURST = 1000
+BURST_STARTS_MS = (2000, 2250, 2500, 2750)
+"""A burst's latency depends on when it starts within the block period of 1 s."""
 CLIENTS = 4
 FULL_PAYLOADS = ("clients.payload_bytes=1024", "clients.reply_payload_bytes=1024")
 
@@ -69,6 +84,37 @@ def themis(n: int, *settings: str) -> float:
     return throughput("themis", THEMIS[n][1], f"validators={n}", *settings)
 
 
+def besu_burst(rate: int, *settings: str) -> tuple[float, float]:
+    """The mean latency in seconds, and the transactions per second from the first submission to
+    the last result, as Caliper counts them. Both are means over ``BURST_STARTS_MS``."""
+    latencies_s, rates = [], []
+    for start_ms in BURST_STARTS_MS:
+        burst = (
+            f"workload[0].rate={rate}/s",
+            f"workload[0].start={start_ms}ms",
+            f"workload[0].stop={start_ms + 1000 * BURST // rate}ms",
+        )
+        scenario = load(str(FOLDER / "besu-caliper.toml"), (*burst, *settings))
+        simulation = build(scenario, memoise=True)
+        finals: list[records.Final] = []
+        simulation.recorder.subscribe(records.Final, finals.append)
+        simulation.world.run(scenario.duration, stop=simulation.settled)
+        simulation.discard()
+        assert len(finals) == BURST
+        latencies_s.append(mean(final.latency_us for final in finals) / 1e6)
+        rates.append(1e6 * BURST / (finals[-1].at_us - 1000 * start_ms))
+    return mean(latencies_s), mean(rates)
+
+
+def besu_served() -> float:
+    """The rate that a load test reports for the setup of Besu's wiki, with the fitted cost."""
+    result = build(load(str(FOLDER / "besu-wiki-fitted.toml")), memoise=True).run()
+    (overload,) = result.measures.tables.loads
+    assert overload.keeps_up is False
+    assert overload.served_per_hour
+    return overload.served_per_hour / 3600
+
+
 def rows(source: str) -> Iterator[tuple[str, float, float]]:
     """Yield (case, published, predicted)."""
     if source == "bft-smart":
@@ -83,12 +129,20 @@ def rows(source: str) -> Iterator[tuple[str, float, float]]:
             yield f"n = {n}", published, throughput("themis", 1600, f"validators={n}", *links)
     elif source == "besu":
         yield "n = 4", BESU, throughput("besu-wiki", 2000)
+    elif source == "besu-fitted":
+        yield "n = 4", BESU, besu_served()
+    elif source == "besu-bursts":
+        for case, rate, settings, published_s, published_rate in BESU_BURSTS:
+            latency_s, served = besu_burst(rate, *settings)
+            yield f"{case}, ms", 1000 * published_s, 1000 * latency_s
+            yield f"{case}, per second", published_rate, served
     elif source == "testbed":
         yield from testbed.rows()
 
 
 def main() -> None:
-    sources = ["bft-smart", "themis", "themis-payload", "hotstuff", "besu", "testbed"]
+    sources = ["bft-smart", "themis", "themis-payload", "hotstuff", "testbed"]
+    sources += ["besu", "besu-fitted", "besu-bursts"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=sources, default=sources)
     for source in parser.parse_args().only:
