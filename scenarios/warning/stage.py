@@ -37,6 +37,7 @@ from scenarios.warning.even_load import lock_warnings
 from scenarios.warning.few_leaders import few_leaders_advice
 from scenarios.warning.idle_limits import idle_limit_warnings
 from scenarios.warning.issue_rates import rate_warnings, verb_warnings
+from scenarios.warning.load_limits import load_limit_advice
 from scenarios.warning.market_warnings import market_warnings
 from scenarios.warning.old_rules import upgrade_warnings
 from scenarios.warning.opening_holdings import holding_warnings, unknown_country_warnings
@@ -185,6 +186,7 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: unused_order_warnings(valid.scenario),
     _unless_stored(_prices),
     _unless_stored(lambda valid: limit_warnings(valid.scenario)),
+    _unless_stored(lambda valid: load_limit_advice(valid.scenario)),
     _unless_stored(_opening_holdings),
     _unless_stored(_short_days),
     lambda valid: valid.notation.warnings(),

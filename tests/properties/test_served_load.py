@@ -83,26 +83,41 @@ def recomputed(
     start_us, stop_us = period
     drained_us = max(it["final_us"] for it in rows)
     since_us = max([start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
+    keeps_up, growth = trend(rows, since_us, stop_us)
+    growing = []  # The verdict and the backlog of each client whose latency grew.
+    for client in {row["client"] for row in rows}:
+        own = [row for row in rows if row["client"] == client]
+        verdict, own_growth = trend(own, since_us, stop_us)
+        if own_growth and len(own) >= 30:
+            growing.append((verdict, len(own) * own_growth / (1 + own_growth)))
+    verdicts = {keeps_up, *(verdict for verdict, _ in growing)}
+    if False in verdicts:
+        queued = sum(backlog for _, backlog in growing)
+        share = 1 / (1 + growth) if growth else 1 - queued / len(rows)
+        return row | {"keeps_up": False, "served": pytest.approx(rate * 3600 * share, abs=1)}
+    if None in verdicts:
+        served = served_without_verdict(rows, rate, period, is_random)
+        return row | {"keeps_up": None, "served": served}
+    served = round(len(rows) * HOUR / (stop_us - start_us))
+    return row | {"keeps_up": True, "served": served}
+
+
+def trend(rows: list[dict], since_us: int, stop_us: int) -> tuple[bool | None, float]:
+    """The verdict on some requests, and the growth of their latency in seconds per second."""
     span_us = stop_us - since_us
     thirds = [[], [], []]
     for it in rows:
         if it["due_us"] >= since_us:
             latency_us = it["final_us"] - it["due_us"] - it["client_down_us"]
             thirds[3 * (it["due_us"] - since_us) // span_us].append(latency_us)
-    undecided = {"keeps_up": None, "served": served_without_verdict(rows, rate, period, is_random)}
     if span_us < 2 * SECOND or not all(thirds):
-        return row | undecided
+        return None, 0
     first, second, last = map(statistics.median_low, thirds)
     lower = min(first, second)
     if last > 1.5 * lower and last > lower + span_us / 100:
-        if min(second - first, last - second) < span_us / 6:
-            return row | undecided
-        served = rate * 3600 / (1 + max(0, last - first) / (2 * span_us / 3))
-        return row | {"keeps_up": False, "served": pytest.approx(served, abs=1)}
-    if 8 * last > span_us:
-        return row | undecided
-    served = round(len(rows) * HOUR / (stop_us - start_us))
-    return row | {"keeps_up": True, "served": served}
+        is_steep = min(second - first, last - second) >= span_us / 6
+        return False if is_steep else None, max(0, last - first) / (2 * span_us / 3)
+    return None if 8 * last > span_us else True, 0
 
 
 @pytest.mark.parametrize("seed", sized(range(6), range(36)))

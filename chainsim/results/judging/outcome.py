@@ -10,6 +10,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.nodes import Censored
 from chainsim.results.values.outcome import Concern, Failure, Outcome, Tone
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import CheckLine, FaultLine, RunSummary
 from chainsim.support.exit_codes import ExitCode
 
@@ -66,6 +67,7 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
+        "behind": bool(loads_behind(run)),
         "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
@@ -91,6 +93,12 @@ def gravely_censored(fault: FaultLine) -> list[Censored]:
     """The requests that a fault faked, or kept out for as long as an outage of concern lasts."""
     entries = fault.censored or ()
     return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
+
+
+def loads_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
+    """The steady loads that fell behind in a load test. Other runs may overload on purpose."""
+    loads = run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
+    return [load for load in loads if load.is_tested and load.keeps_up is False]
 
 
 def is_undecided(run: RunResult | RunSummary) -> bool:

@@ -24,6 +24,7 @@ Concern = Literal[
     "short-outages",
     "unserved",
     "held",
+    "behind",
     "unmet",
     "doubt",
     "untested-order",
@@ -43,6 +44,7 @@ Byzantine validators kept a request out for ten seconds or more, or faked its re
 means that money settled which an order blocks without the faults; blocked money is no concern.
 ``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
 unexpectedly, or that the target of a delayed order paid in a run without a comparison.
+``behind`` means that the network fell behind a steady load in a load test.
 ``unmet`` means that an expectation of business is missed, but decides no exit code.
 ``untested-faults`` means that a fault had an effect, but met no request and caused no outage."""
 Failure = Literal["safety", "liveness"]
@@ -56,8 +58,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     concerns: tuple[Concern, ...] = ()
     """What needs attention: ``diverged``, ``escaped``, ``unpaid``, ``failed``, ``late``,
     ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``, ``resisted``,
-    ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``unmet``, ``doubt``,
-    ``untested-order``, ``liveness-not-judged``, ``idle-faults``, ``stuck``."""
+    ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``, ``unmet``,
+    ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``, ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()

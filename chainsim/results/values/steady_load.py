@@ -77,8 +77,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """An estimate, unless the network keeps up; None if too many arrivals are still open, or if
     there were fewer than two."""
     keeps_up: bool | None
-    """Whether the network keeps up. None if the load was too short to tell, or if a client is down
-    with arrivals still open."""
+    """Whether the network keeps up. None if the load was too short to tell, if a client is down
+    with arrivals still open, or if the ledger forked and the load didn't fall behind."""
     open: int = 0
     """The arrivals that have no result yet."""
     dropped: int = 0
@@ -124,6 +124,11 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
         """The results divided by the load's length. The last arrival's interval may reach past the
         end, which must not raise the rate above the offer."""
         return min(self.offered_per_hour, round(Fraction(self.results * HOUR_US, self.length_us)))
+
+    @property
+    def was_served_slowly(self) -> bool:
+        """Whether a load without a verdict, such as a spike, built up a backlog."""
+        return self.keeps_up is None and 0 < (self.served_per_hour or 0) < self.counted_per_hour
 
     @property
     def metered_us(self) -> tuple[int, int] | None:

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
+import warnings
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 import chainsim
+from chainsim.report.wording.summary.rows import load_rows
 from chainsim.runs.replay import replay
 from chainsim.studies.planning.costs import measure
+from chainsim.support.advisories import Advice
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -72,6 +75,88 @@ def test_limit_judges_the_rate_of_the_longer_load_and_a_replay_agrees(tmp_path):
     assert run.exit_code == 1
     replayed = replay(run.scenario, Path(run.folder), compares_results=True)
     assert (replayed.equal, replayed.damage, replayed.summary.exit_code) == (True, "", 1)
+
+
+def steady(*loads, **fields):
+    """A scenario with a load of transfers for each (rate, start, stop), in seconds."""
+    workload = [
+        {"kind": "transfers", "rate": f"{rate}/s", "start": f"{start}s", "stop": f"{stop}s"}
+        | {"ordered": False}
+        for rate, start, stop in loads
+    ]
+    scenario = {"schema": 6, "name": "net", "duration": "40s", "validators": 4}
+    return scenario | {"workload": workload, "consensus": {"signatures": "fast"}} | fields
+
+
+def test_load_falls_behind_if_one_far_client_does():
+    cities = {"bank-a": "london", "bank-b": "karachi", "bank-c": "karachi", "bank-d": "karachi"}
+    parties = [
+        {"id": bank, "role": "bank", "city": city, "balance": ["100000000.00 USD"]}
+        for bank, city in cities.items()
+    ]
+    genesis = {"include": "none", "currencies": ["USD"], "parties": parties}
+    scenario = steady((44, 1, 9), cities=["karachi"], genesis=genesis)
+    settings = ["genesis.policies.request_window=1", "consensus.block_interval=50ms"]
+    run = chainsim.run(scenario, settings)
+    load = run.summary.load.steady[0]
+    assert run.summary.figures["load_p50"] < SECOND // 5
+    assert load.keeps_up is False
+    in_time = sum(final_us <= 9 * SECOND for final_us in run.requests["final_us"])
+    assert load.served_per_hour / 3600 == pytest.approx(in_time / 8, rel=0.05)
+
+
+def test_longer_load_keeps_up_only_after_two_passing_beginnings():
+    load = verdict_of(10, 2, "consensus.block_interval=500ms")
+    assert (load.keeps_up, load.probed_us) == (True, 10 * SECOND)  # The first lasts 5 s.
+
+
+def test_load_whose_client_returns_only_after_it_has_not_kept_up():
+    crash = "--fault=crash node=bank-a at=2s for=6s"
+    test = chainsim.load("sandbox", [FAST, "--rate=10", "--duration=5s", crash])
+    load = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
+    assert (load.keeps_up, load.open) == (None, 0)
+
+
+@pytest.mark.parametrize(("rate", "concerns"), [(8, ()), (25, ("behind",))])
+def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, concerns):
+    run = load_test(rate, 3, *BLOCKS_OF_TEN)
+    outcome = run.summary.outcome
+    assert (run.exit_code, outcome.concerns) == (0, concerns)
+    assert outcome.tone == ("warning" if concerns else "good")
+
+
+def test_nothing_kept_up_after_a_fork():
+    attack = "--fault=byzantine nodes=v0,v1 behaviour=spend-twice at=1s"
+    summary = load_test(10, 6, attack).summary
+    assert summary.fork
+    (row,) = load_rows(summary)
+    assert summary.load.steady[0].keeps_up is None
+    assert "kept up" not in row.text
+
+
+@pytest.mark.parametrize(("rate", "rows"), [(5, 1), (80, 2)])
+def test_spike_has_a_row_if_it_was_served_slowly(rate, rows):
+    summary = chainsim.run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
+    assert summary.load.steady[1].keeps_up is None
+    assert len(list(load_rows(summary))) == rows
+
+
+@pytest.mark.parametrize(
+    ("loads", "settings", "advised"),
+    [
+        (2, ["--limit=p99 < 2s"], "finality_p99"),
+        (2, ["--limit=finality_p99 < 2s"], None),
+        (1, ["--limit=p99 < 2s"], None),
+        (1, ["--rate=10", "--limit=throughput >= 8/s"], '"served"'),
+        (1, ["--limit=throughput >= 8/s"], None),
+    ],
+)
+def test_limit_that_covers_another_period_than_the_loads_gets_advice(loads, settings, advised):
+    scenario = steady(*[(5, 1, 3), (9, 3, 5)][:loads])
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        chainsim.load(scenario, settings)
+    advice = [str(warning.message) for warning in caught if warning.category is Advice]
+    assert [advised in text for text in advice] == ([True] if advised else [])
 
 
 def test_latency_that_rises_once_with_a_crash_is_no_overload():

@@ -71,6 +71,18 @@ def test_missing_results_are_an_overload_only_after_a_minute():
     assert trend(stalled, 10, end=70).keeps_up is False
 
 
+def test_overload_that_ends_with_open_requests_falls_behind_by_its_answered_ones():
+    def overloaded(at):
+        return 0.2 + 1.5 * at if at < 12 else 2 * NEVER
+
+    def stopped(at):
+        return 0.2 if at < 12 else 2 * NEVER
+
+    found = trend(overloaded, 30, end=31)
+    assert (found.keeps_up, found.growth) == (False, pytest.approx(1.5, rel=0.02))
+    assert trend(stopped, 30, end=31).keeps_up is None
+
+
 def test_backlog_has_cleared_only_if_latency_has_stopped_falling():
     def drained_at(time):
         return lambda at: 0.2 if at < 5 else max(0.2, 8 * (time - at) / (time - 5))

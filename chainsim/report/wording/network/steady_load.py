@@ -103,9 +103,14 @@ def brief_load_text(load: ServedLoad) -> str:
     return "\n".join(filter(None, (_rates(load), _falling_behind(load))))
 
 
+def offer(load: ServedLoad) -> str:
+    """The offered rate, such as ``30/s`` or ``10 trades/s``."""
+    return rate(load.offered_per_hour, "trades" if load.transactions_each > 1 else "")
+
+
 def _rates(load: ServedLoad) -> str:
     things = "trades" if load.transactions_each > 1 else ""
-    offered = f"{rate(load.offered_per_hour, things)} offered for {long_duration(load.length_us)}"
+    offered = f"{offer(load)} offered for {long_duration(load.length_us)}"
     served = rate(load.served_per_hour, things)
     if load.served_per_hour is not None and not load.keeps_up:
         served = f"about {served}"

@@ -6,10 +6,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
+from chainsim.report.wording.network.steady_load import offer
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
     gravely_censored,
     idle_faults,
+    loads_behind,
     outcome_of,
     untested_faults,
 )
@@ -77,6 +79,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "short-outages":
             length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
+        elif concern == "behind":
+            offers = listed(first_few(map(offer, loads_behind(run))))
+            yield Phrase(concern, f"the network falls behind a load of {offers}")
         elif concern == "unmet":
             yield unmet(run)
         elif concern == "doubt":

@@ -37,6 +37,7 @@ REASONS: Final[dict[Concern, str]] = {
     "short-outages": "service was down for {down}",
     "unserved": "a party had to wait for service",
     "held": "{held} waited for an earlier one",
+    "behind": "the network falls behind the load",
     "unmet": "the run misses {missed}",
     "doubt": "{doubt}",
     "untested-order": "the delay of an order is untested",

@@ -94,6 +94,7 @@ SHOWN_ELSEWHERE: Final = (
     "open",
     "overnight",
     "unserved",
+    "behind",
     "idle-faults",
     "untested-faults",
     "liveness-not-judged",
@@ -183,19 +184,20 @@ def figures(
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:
-    """The row of the first steady load, and one for each other load that fell behind."""
+    """The row of the first steady load, and one for each other that fell behind or was slow."""
     loads = summary.load.steady
     for load in loads:
         is_first, is_behind = load is loads[0], load.keeps_up is False
         is_tested = is_first and load.is_tested
-        if is_behind or (is_first and load.arrivals > 1):
+        is_notable = is_behind or is_tested or load.was_served_slowly
+        if is_behind or load.was_served_slowly or (is_first and load.arrivals > 1):
             text = brief_load_text(load)
             if is_tested:
                 text = load_text(load, summary.measured, partial(moment, summary))
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
             # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
-            topic = Topic.LOAD if is_behind or is_tested else Topic.BACKGROUND_LOAD
+            topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
             yield Row("load", text, topic, "warning" if is_behind else "")
 
 

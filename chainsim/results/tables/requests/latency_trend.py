@@ -54,6 +54,8 @@ class Wait(NamedTuple):
 
     due_us: int
     latency_us: int
+    client_down_us: int = 0
+    """The further time that it waited while its client was down."""
 
 
 class Trend(NamedTuple):
@@ -90,7 +92,9 @@ def trend_of(
     start_us, stop_us = period
     has_waited = end_us >= stop_us + DRAIN_US
     is_stalled = has_waited and _lacks_result(waits[2 * len(waits) // 3 :])
-    drained_us = max((min(end_us, it.due_us + it.latency_us) for it in waits), default=0)
+    # A client that returns after the load sends its share only then, so its return counts too.
+    ends_us = (wait.due_us + wait.client_down_us + wait.latency_us for wait in waits)
+    drained_us = min(end_us, max(ends_us, default=0))
     since_us = max(
         (at_us for at_us in changes_us if start_us < at_us < drained_us), default=start_us
     )
@@ -147,7 +151,7 @@ def _lacks_result(waits: Sequence[Wait]) -> bool:
 def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> list[list[int]]:
     """The latencies in each of ``count`` equal parts of a period."""
     parts: list[list[int]] = [[] for _ in range(count)]
-    for due_us, latency_us in waits:
+    for due_us, latency_us, _ in waits:
         if since_us <= due_us < until_us:
             parts[count * (due_us - since_us) // (until_us - since_us)].append(latency_us)
     return parts

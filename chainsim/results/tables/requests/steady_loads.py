@@ -95,6 +95,14 @@ def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int)
     return replace(served, unplanned=unplanned, is_tested=bool(scenario.load_test))
 
 
+def after_fork(load: ServedLoad) -> ServedLoad:
+    """The outcome of a load on a ledger that forked. Results from conflicting branches are no
+    service, so the network didn't keep up, and no longer load could show that it does."""
+    if load.keeps_up is False:
+        return load
+    return replace(load, keeps_up=None, kept_up_us=None, cleared_us=None, needs_us=None)
+
+
 def _periods(
     scenario: Scenario,
     requests: Requests,
@@ -155,7 +163,8 @@ def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
     """The latencies for which the network answers: not the time in which a client was down."""
     for row in rows:
         if row.final_us is not None:
-            yield Wait(row.due_us, row.final_us - row.due_us - requests.client_down_us(row))
+            down_us = requests.client_down_us(row)
+            yield Wait(row.due_us, row.final_us - row.due_us - down_us, down_us)
         elif row.open and requests.end_us - 1 not in requests.downtime.get(row.client, Spans()):
             yield Wait(row.due_us, NEVER_US)
 
