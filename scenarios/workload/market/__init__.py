@@ -68,7 +68,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     def rules_needed(self) -> int:
         # Files that name "limits" keep the version, and so the chain id, that they were run with.
-        if isinstance(self.features, tuple) and {"halts", "shortfalls"}.intersection(self.features):
+        if whole(self.features) and {"halts", "shortfalls"}.intersection(self.features):
             return max(RuleSet.halts.since, RuleSet.vault_reports.since)
         return super().rules_needed()
 
