@@ -27,16 +27,18 @@ UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
 OVER_LIMIT: Final = tuple(limit.code for limit in LIMITS.values())
 """The receipt codes of a step that a limit on holders forbade."""
+VAULT_STATEMENTS: Final = ("VAULT_ATTEST", "VAULT_REPORT")
+"""The transactions in which a vault states its stock."""
 REMEDIES: Final = {
     **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
     **dict.fromkeys(OVER_LIMIT, ("SERIES_RESTRICT",)),
-    codes.E_BACKING: ("VAULT_ATTEST", "VAULT_REPORT", "ASSET_REGISTER"),
+    codes.E_BACKING: (*VAULT_STATEMENTS, "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
     codes.E_HALTED: ("SERIES_RESUME",),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),
     codes.E_PAUSED: ("UNPAUSE",),
     codes.E_SCHEMA: ("RULES_UPGRADE",),
-    codes.E_STALE_ATTEST: ("VAULT_ATTEST", "VAULT_REPORT"),
+    codes.E_STALE_ATTEST: VAULT_STATEMENTS,
 }
 """For each refusal code, the transaction types that can remove its cause for any sender."""
 TOO_LATE: Final = frozenset({codes.E_DEADLINE, codes.E_EXPIRED, codes.E_LATE})

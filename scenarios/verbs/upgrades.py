@@ -6,6 +6,7 @@ from collections.abc import Collection
 from typing import Final
 
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.versions import RULES_V9
 from scenarios.support.short_lists import listed
 
 _CHANGED_RESULTS: Final = (
@@ -24,9 +25,10 @@ its subject, and the types that it affects."""
 
 
 def upgrade_warning(old: int, new: int, planned_types: Collection[str]) -> str:
-    """A warning if an upgrade passes other versions on its way to ``new``; otherwise empty.
+    """A warning if an upgrade changes other rules on its way to ``new``; otherwise empty.
     ``planned_types`` are those of the steps to come, which were planned under ``old``."""
-    if old >= new - 1:
+    # The versions after 9 only add transactions and terms, so earlier steps keep their results.
+    if old >= min(new - 1, RULES_V9):
         return ""
     upgrade = f"this first upgrades the ledger's rules from version {old} to {new}"
     subjects = []

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.comparison.pairs import Pair
-from nodes.ledger.transactions import SeriesRestrict
+from nodes.ledger.transactions import SeriesHalt, SeriesRestrict
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
@@ -150,6 +150,9 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
     """The keys of the deal, names and accounts that a different outcome of a step can affect."""
     if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
         return [("type", step.type), ("limits", body.series)]
+    if step.type == "SERIES_HALT" and isinstance(body := body_of(step), SeriesHalt):
+        # Like a limit, it also stops the steps that name only their deal.
+        return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     own = [("account", it) for it in subjects.accounts] if subjects else []
     return [*remedies.provided(step, Place(0, subjects)), *own, *sale_of(step)]

@@ -20,6 +20,7 @@ from operator import attrgetter
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import DispatchStep
+from nodes.ledger.transactions import RESTRAINTS
 from nodes.ledger.values.codes import E_FUNDS, E_PAUSED, OK
 from scenarios.plan import remedies
 from scenarios.plan.remedies import Key
@@ -27,6 +28,10 @@ from scenarios.plan.remedies import Key
 _INDEX: Final = attrgetter("index")
 _ANY: Final[Key] = ("any", "")
 """A key of every deferred step: through the ledger's queues, any step may bring money to anyone."""
+_LIFTING: Final = {
+    order.lifted_by for order in RESTRAINTS.values() if order.stops in ("payer", "series", "market")
+}
+"""The types that end a freeze, a halt or a pause."""
 
 
 class _Index:
@@ -112,7 +117,7 @@ class Resending:
             for earlier in self._open.steps.get(key, ()):
                 if earlier.index >= step.index:
                     break
-                if not is_covered or earlier.plan.type in ("UNFREEZE", "UNPAUSE", "SERIES_RESUME"):
+                if not is_covered or earlier.plan.type in _LIFTING:
                     return earlier
         return None
 

@@ -20,12 +20,10 @@ from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.codes import E_FROZEN, E_UNVERIFIED
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import has_reference
+from scenarios.plan.remedies import VAULT_STATEMENTS, has_reference
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
 """The steps of other workloads without which an issue or a dated sale may be refused."""
-_STATEMENTS: Final = ("VAULT_ATTEST", "VAULT_REPORT")
-"""The steps of other workloads that would replace a report which overtook them."""
 
 
 class VerbWaits:
@@ -50,13 +48,13 @@ class VerbWaits:
         self._opening: Final[dict[DispatchStep, None]] = {}
         """The due and unfinished steps of a day's opening."""
         self._statements: Final[dict[DispatchStep, None]] = {}
-        """Likewise, the statements of vaults."""
+        """Likewise, the statements of vaults, which would replace a report that overtook them."""
 
     def on_due(self, step: DispatchStep) -> None:
         """Note a step outside verbs, for which verbs may have to wait."""
         if step.place and step.plan.type in _OPENING:
             self._opening[step] = None
-        if step.place and step.plan.type in _STATEMENTS:
+        if step.place and step.plan.type in VAULT_STATEMENTS:
             self._statements[step] = None
         self._progress.governance.on_due(step)
 

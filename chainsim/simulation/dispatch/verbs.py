@@ -28,7 +28,7 @@ from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.transactions import type_of
+from nodes.ledger.transactions import VaultReport, type_of
 from nodes.ledger.values.codes import E_STATE, OK
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import UNFUNDED
@@ -75,6 +75,8 @@ class Verbs:
         self.held: Final = self._holds.unordered
         """The due and unsent steps that have no place in the plan's order."""
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
+        self._reported: Final[set[tuple[NodeId, str]]] = set()
+        """The vault and the series of each report that a script has sent."""
         self.purchases: Final = Purchases(self._clients, self._progress, resending, funds, effects)
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
@@ -131,6 +133,9 @@ class Verbs:
         self._progress.drop(now_us, step)
 
     def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
+        if step.plan.type == "VAULT_ATTEST":
+            # A report has overtaken this issue, whose attestation would cover up a shortfall.
+            return (step.client, run.verb.series) in self._reported
         if not _may_be_needless(step):
             return False
         if step.is_behind_others() or self._moves.delayed_move_before(step):
@@ -169,6 +174,10 @@ class Verbs:
         """Follow a submission. Those of no verb count too, as answers are matched by position."""
         self._clients[step.client].offered(ticket, step)
         self.purchases.on_offered(step)
+        if step.plan.type == "VAULT_REPORT" and step.plan.is_scripted:
+            report = body_of(step.plan)
+            if isinstance(report, VaultReport) and step.plan.expect_code in ("", OK):
+                self._reported.add((step.client, report.series))
 
     def on_answer(self, answer: Answer) -> None:
         """Note a client's answer, before ``attempts`` does."""

@@ -40,5 +40,5 @@ def _cites(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:
     """Whether a step has this type, and the authority and any reference of ``order``."""
     if not step.plan or (step.plan.type, step.plan.party) != (type_, order.authority):
         return False
-    field = "series" if type_ in ("SERIES_RESTRICT", "SERIES_HALT", "SERIES_RESUME") else "order"
-    return order.reference in ("", getattr(body_of(step.plan), field, ""))
+    body = body_of(step.plan)
+    return order.reference in ("", getattr(body, "order", ""), getattr(body, "series", ""))

@@ -54,8 +54,8 @@ class Blocking:
         """The latest revocation of a minter's authority, by party and currency, unless renewed."""
         self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
         """By series and code of refusal: the order that has set a limit which is in force."""
-        self._halts: Final[dict[str, AuthorityOrder]] = {}
-        """By series: the latest halt, which may have been lifted."""
+        self._halts: Final = defaultdict[str, list[AuthorityOrder]](list)
+        """By series: all its halts, including those that were lifted."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
         """By series: when its limits on holders were changed."""
         self._matches: Final = set[Digest]()
@@ -114,7 +114,8 @@ class Blocking:
         elif isinstance(body, tx.MinterRevoke):
             self._minting_bans[target, body.currency] = order
         elif isinstance(body, tx.SeriesHalt):
-            order = self._halts[body.series] = replace(order, reference=body.series)
+            order = replace(order, reference=body.series)
+            self._halts[body.series].append(order)
         elif isinstance(body, tx.KeyRecover):
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
@@ -197,6 +198,10 @@ class Blocking:
         order = self._refused.get(origin.digest if origin else row.opened_by)
         if row.kind == "trade":
             order = order or self._refused.get(row.reference)
+        # The row of a sale has only the code of its refusal, which can't tell two halts apart.
+        ending, halts = row.ending or row.plan.attempt, self._halts.get(row.series, [])
+        if ending and ending.code == codes.E_HALTED and len(set(halts)) == 1:
+            order = order or halts[0]
         # Validators drop a request under a replaced key, unless they have already ordered it.
         if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
             order = order or self._lockouts.get(origin.plan.party)
@@ -290,7 +295,7 @@ class Blocking:
         if books.paused_since_us is not None:
             yield self._latest.get(("PAUSE", ""))
         if leg.asset in self._halts and books.securities[leg.asset].halted:
-            yield self._halts[leg.asset]
+            yield self._halts[leg.asset][-1]
 
     def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
         """The revocations of claims that a leg needs, and that no other issuer has made."""
