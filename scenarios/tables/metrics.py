@@ -423,6 +423,13 @@ _LISTED: Final[dict[str, Metric]] = {
     "load_p50": Metric("duration", "`finality_p50` of that workload; `p50` for short"),
     "load_p95": Metric("duration", "the 95th percentile of the same times; `p95` for short"),
     "load_p99": Metric("duration", "`finality_p99` of that workload; `p99` for short"),
+    "lowest_share_backed_ppm": Metric(
+        "share",
+        "the lowest share of any commodity's tokens that its vault's stated stock covered, rounded "
+        "down; unknown if no vault stated a stock",
+        label="lowest share backed",
+        lower_is_worse=True,
+    ),
 }
 _UNLISTED: Final[dict[str, Metric]] = {
     "finality_mean": Metric(

@@ -18,6 +18,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.browse.holder_limits import limits_in, sellable_of, stored_history
 from chainsim.chain.browse.programme import custody_in
+from chainsim.chain.browse.reserves import recorded_backing, refused_backing, stored_statements
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
 from chainsim.chain.browse.values import (
@@ -129,12 +130,16 @@ class Holdings:
         source, asset = self._source, self.holders(name)
         if (series := source.assets[name]) is None:
             return asset
-        state = source.state
+        state, quantity = source.state, partial(source.amount, asset=name)
+        if series.metal:
+            refused = refused_backing(stored_statements(source.database), name, quantity)
+            asset = replace(asset, refused_backing=refused)
         if state and not series.metal:
             asset = replace(asset, redeemed=state.get(kinds.REDEEMED, name) is not None)
         elif state and (attestation := state.get(kinds.ATTESTATION, name)):
-            reserves = source.amount(attestation.fine_units, name)
-            asset = replace(asset, reserves=reserves, attested=attestation.date)
+            reserves = quantity(attestation.fine_units)
+            backing = recorded_backing(state, name, quantity)
+            asset = replace(asset, reserves=reserves, attested=attestation.date, backing=backing)
         if state and (in_force := state.get(kinds.SERIES, name)):
             history = partial(stored_history, source.database)
             asset = replace(asset, limits=limits_in(state, in_force, source.amount, history))

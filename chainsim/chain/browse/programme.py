@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from functools import partial
 
 import msgspec
 
 from chainsim.chain.browse.holder_limits import limits_in
+from chainsim.chain.browse.reserves import recorded_backing, refused_backing
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
+from chainsim.results.figures.money.shortfalls import StockStatement
+from chainsim.results.values.reserves import Backing
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, places_of
 from nodes.ledger.limit_use import History, HolderLimit
@@ -48,6 +52,13 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     """The cash paid in its settled ``trades``, in each currency."""
     limits: tuple[HolderLimit[Amount], ...] = ()
     """Its limits on holders. Unlike ``abroad``, ``max_abroad`` counts ``unknown_country``."""
+    backing: Backing[Amount] | None = None
+    """A commodity's ``stock`` as the ledger records it, the quantities ``outstanding`` and
+    ``missing``, and the share ``backed_ppm``."""
+    refused_backing: Backing[Amount] | None = None
+    """The same by the vault's last attestation, if the ledger refused that as too small."""
+    is_halted: bool = False
+    """Whether an authority has halted the series."""
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -99,10 +110,14 @@ class _Sums:
 
 
 def programme_of(
-    state: LedgerState, notes: tuple[str, ...] = (), history: History | None = None
+    state: LedgerState,
+    notes: tuple[str, ...] = (),
+    history: History | None = None,
+    statements: Iterable[StockStatement] = (),
 ) -> Programme:
-    """Scans all balances, parties and trades. The ``history`` explains any exceeded limits."""
-    sums = _sums(state)
+    """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
+    vaults' ``statements`` show the attestations that the ledger refused."""
+    sums, stated = _sums(state), list(statements)
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)
@@ -118,7 +133,7 @@ def programme_of(
         cap=cap,
         cap_used=used,
         cap_unused=unused,
-        tokens=tuple(_token(state, series, sums[series.id], history) for series in listed),
+        tokens=tuple(_token(state, series, sums[series.id], history, stated) for series in listed),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
     )
@@ -149,7 +164,13 @@ def _sums(state: LedgerState) -> dict[str, _Sums]:
     return by_series
 
 
-def _token(state: LedgerState, series: Series, sums: _Sums, history: History | None) -> Token:
+def _token(
+    state: LedgerState,
+    series: Series,
+    sums: _Sums,
+    history: History | None,
+    statements: Sequence[StockStatement],
+) -> Token:
     supply = state.get(kinds.SUPPLY, series.id) or Supply()
     outstanding = supply.issued - supply.redeemed
     account = state.get(kinds.ACCOUNT, series.issuer_account)
@@ -158,6 +179,7 @@ def _token(state: LedgerState, series: Series, sums: _Sums, history: History | N
     if issuer and issuer.country != UNKNOWN_COUNTRY:
         abroad = _amount(state, outstanding - sums.by_country[issuer.country] - unknown, series.id)
     cap_cents = state.genesis.policies.programme_cap_cents
+    quantity = partial(_amount, state, asset=series.id)
     return Token(
         id=series.id,
         unit=unit_of(series),
@@ -171,6 +193,8 @@ def _token(state: LedgerState, series: Series, sums: _Sums, history: History | N
         trades=sums.trades,
         turnover=tuple(_amount(state, sums.paid[asset], asset) for asset in sorted(sums.paid)),
         limits=limits_in(state, series, partial(_amount, state), history),
+        backing=recorded_backing(state, series.id, quantity),
+        refused_backing=refused_backing(statements, series.id, quantity),
     )
 
 

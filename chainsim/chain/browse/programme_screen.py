@@ -7,6 +7,7 @@ from decimal import Decimal
 
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
+from chainsim.chain.browse.reserves import refusal_text, shortfall_text
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.holder_limits import LABELS, excess, usage
@@ -26,6 +27,7 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     sections = [
         Section("", [(_cap(value),)]),
         Section("Tokens", list(map(_row, tokens)), columns, omitted),
+        *warning_sections(value.tokens),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
         Section("Exchanges", licences, ("exchange", "licence", "name"), further),
@@ -34,6 +36,19 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         sections.append(custody_section(value.custody, value.units, limit))
     title = f"Programme after block {value.height:,}: {plural(len(value.tokens), 'token')}"
     return Screen(title, [section for section in sections if section.rows])
+
+
+def warning_sections(tokens: Sequence[Token]) -> list[Section]:
+    """A sentence for each shortfall and halt, even of a token that a cut table leaves out."""
+    rows: list[TableRow] = []
+    for token in tokens:
+        if shortfall := shortfall_text(token.backing, token.unit):
+            rows.append((f"{token.id} is only {shortfall}.",))
+        if refusal := refusal_text(token.refused_backing, token.unit):
+            rows.append((f"For {token.id}, {refusal}.",))
+        if token.is_halted:
+            rows.append((f"{token.id} is halted.",))
+    return [Section("", rows)] if rows else []
 
 
 def limit_sections(

@@ -16,6 +16,7 @@ from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Screen
 from chainsim.chain.browse.life import Lives
 from chainsim.chain.browse.programme import Programme, programme_of
+from chainsim.chain.browse.reserves import stored_statements
 from chainsim.chain.browse.screens import screen_of
 from chainsim.chain.browse.search import Found, NotFound, Search
 from chainsim.chain.browse.source import Source
@@ -71,7 +72,8 @@ class Chain(GivesHints):
                     " ".join((f"{source.name} shows no programme.", *source.state_notes))
                 )
             history = partial(stored_history, source.database)
-            return self._drawn(programme_of(source.state, source.notes, history))
+            statements = stored_statements(source.database)
+            return self._drawn(programme_of(source.state, source.notes, history, statements))
 
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows for a name.

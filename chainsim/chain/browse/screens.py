@@ -14,6 +14,7 @@ from chainsim.chain.browse.life import WAITS
 from chainsim.chain.browse.overview import overview
 from chainsim.chain.browse.programme import Programme
 from chainsim.chain.browse.programme_screen import custody_section, limit_sections, programme_screen
+from chainsim.chain.browse.reserves import refusal_text, shortfall_text
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
@@ -227,9 +228,14 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     if not (terms := asset.terms):
         return
+    if asset.is_halted:
+        yield "halted", "an authority has stopped its transfers, trades and issues"
     if asset.reserves is not None:
         basis = f"attested on {asset.attested}, less later redemptions"
         yield "reserves", f"{money(source, asset.reserves)} ({basis})"
+    series_unit = source.subjects.units.series.get(asset.id, "")
+    yield "shortfall", shortfall_text(asset.backing, series_unit)
+    yield "warning", refusal_text(asset.refused_backing, series_unit)
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
     is_metal = commodity_unit(terms["metal"], None) == OUNCES
     yield "metal" if is_metal else "commodity", terms["metal"]

@@ -31,6 +31,7 @@ from chainsim.chain.browse.entries import (
 from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.holdings import Holdings
 from chainsim.chain.browse.programme import class_of, programme_of
+from chainsim.chain.browse.reserves import stored_statements
 from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
@@ -301,7 +302,9 @@ class Search:
         source = self._source
         if source.state:
             history = partial(stored_history, source.database)
-            return programme_of(source.state, source.notes, history)
+            return programme_of(
+                source.state, source.notes, history, stored_statements(source.database)
+            )
         assets = self._assets("assets", source.assets)
         notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
         return Matches(notes, name="assets", matches=assets.matches if assets else ())

@@ -16,6 +16,7 @@ import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
+from chainsim.results.values.reserves import Backing
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 
@@ -287,6 +288,13 @@ class Asset(Shown, frozen=True, kw_only=True):
     redeemed: bool | None = None
     """Whether debt has been repaid at maturity."""
     limits: tuple[HolderLimit[Amount], ...] = ()
+    backing: Backing[Amount] | None = None
+    """A commodity's ``stock`` as the ledger records it, the quantities ``outstanding`` and
+    ``missing``, and the share ``backed_ppm``."""
+    refused_backing: Backing[Amount] | None = None
+    """The same by the vault's last attestation, if the ledger refused that as too small."""
+    is_halted: bool = False
+    """Whether an authority has halted the series."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

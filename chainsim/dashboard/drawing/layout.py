@@ -16,7 +16,7 @@ import msgspec
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.lanes import FRAME_ROWS, picture
 from chainsim.dashboard.panels.market import overdue_height
-from chainsim.dashboard.panels.programme import licences, limits
+from chainsim.dashboard.panels.programme import licences, limits, warnings
 from chainsim.dashboard.panels.rows import Row
 from chainsim.dashboard.panels.votes import table_rows, votes
 
@@ -186,7 +186,7 @@ def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
 
 def _tokens_height(scene: Scene, width: int) -> int:
     below = len(limits(scene, width)) + len(licences(scene, width))
-    return 2 + len(scene.register.groups) + below
+    return 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
 
 
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:

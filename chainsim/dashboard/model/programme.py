@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable
 from typing import Final
 
 from chainsim.chain.browse.programme import Token, class_of, programme_of
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.results.figures.money.shortfalls import StockStatement, statements_in
 from chainsim.results.values.fork import Fork
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
@@ -19,9 +21,9 @@ MAX_SERIES: Final = 5
 class Register:
     """The programme after one block, and the holdings of each party."""
 
-    def __init__(self, ledger: Ledger) -> None:
+    def __init__(self, ledger: Ledger, statements: Iterable[StockStatement]) -> None:
         state = LedgerState.of(ledger)
-        self.programme: Final = programme_of(state)
+        self.programme: Final = programme_of(state, statements=statements)
         self.series: Final = {each.id: each for each in state.entries(kinds.SERIES).values()}
         self.parties: Final = {each.id: each for each in state.entries(kinds.PARTY).values()}
         self.holdings: Final[dict[str, Counter[str]]] = {id_: Counter() for id_ in self.parties}
@@ -59,6 +61,8 @@ class RegisterReader:
     def __init__(self) -> None:
         self._register: Register | None = None
         self._source: object = None
+        self._statements: list[StockStatement] = []
+        """The vaults' statements up to the register's block."""
 
     def for_frame(self, run: LiveRun, fork: Fork | None) -> Register:
         """The register after the newest block."""
@@ -70,5 +74,13 @@ class RegisterReader:
             if not is_newer:
                 return self._register
         ledger = ledger or Ledger(run.simulation.genesis)
-        self._register, self._source = Register(ledger), source
+        first = 1
+        if self._register and self._source == source:
+            first = self._register.programme.height + 1
+        else:  # The run was rewound, or follows another branch.
+            self._statements.clear()
+        chain = run.simulation.measurement.forks.tree.chain
+        new_blocks = filter(None, map(chain.at, range(first, ledger.height + 1)))
+        self._statements += statements_in(new_blocks)
+        self._register, self._source = Register(ledger, self._statements), source
         return self._register

@@ -8,7 +8,7 @@ from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.programme import cap_gauge, licences
+from chainsim.dashboard.panels.programme import cap_gauge, licences, warnings
 from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.report.wording.settlements import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
@@ -36,6 +36,7 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
         rows += _totals(scene.market)
     if ledger.series and scene.register.programme.cap:
         rows.append(row(f" cap {cap_gauge(scene)}"))
+    rows += warnings(scene, width) if ledger.series else []
     rows += [_series(each, ledger) for each in ledger.series]
     rows += licences(scene, width)
     space = height - len(rows)

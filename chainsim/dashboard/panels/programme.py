@@ -18,6 +18,7 @@ from chainsim.dashboard.sentences.wording import bar, short_amount, short_number
 from chainsim.support.text.columns import column_widths
 from chainsim.support.text.holder_limits import LABELS, usage
 from chainsim.support.text.prose import first_few
+from chainsim.support.text.quantities import ppm_percent
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
@@ -43,6 +44,22 @@ def licences(scene: Scene, width: int) -> list[Row]:
         firms[LICENCES.get(firm.licence, firm.licence.lower())].append(scene.info.party(firm.id))
     text = "; ".join(f"{state}: {', '.join(first_few(names))}" for state, names in firms.items())
     return [row(f" {line}") for line in wrapped(text, width - 1, len(text))]
+
+
+def warnings(scene: Scene, width: int) -> list[Row]:
+    """One line on the tokens that are short of stock or halted; none if there is no such token."""
+    clauses = []
+    for token in scene.register.programme.tokens:
+        states = []
+        if token.backing and token.backing.is_short:
+            states.append(f"{ppm_percent(token.backing.backed_ppm)} backed")
+        if refused := token.refused_backing:
+            states.append(f"{ppm_percent(refused.backed_ppm)} backed by a refused attestation")
+        if token.is_halted:
+            states.append("halted")
+        if states:
+            clauses.append(f"{token.id} {', '.join(states)}")
+    return [row(span(f" {cells('; '.join(clauses), width - 1)}", "warn"))] if clauses else []
 
 
 def limits(scene: Scene, width: int) -> list[Row]:
@@ -79,14 +96,16 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
     table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
     table += [_group(scene, name, tokens) for name, tokens in register.groups.items()]
     head, *lines = _aligned(table, width)
+    alerts = warnings(scene, width)
     rows = [
         heading(f"{title}: {cap_gauge(scene)}", width),
+        *alerts,
         row(span(head if lines else " no series is defined yet", "head")),
         *map(row, lines),
         *limits(scene, width),
         *licences(scene, width),
     ]
-    if 1 < height < 2 + len(lines):  # the tokens matter more than the exchanges
+    if 1 < height < 2 + len(alerts) + len(lines):  # the tokens matter more than the exchanges
         hidden = len(rows) - height + 1
         rows[height - 1] = row(span(f" {hidden} more rows need a taller window", "dim"))
     return rows[:height]

@@ -12,7 +12,13 @@ from chainsim.chain import queries
 from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import programme_of
-from chainsim.chain.browse.programme_screen import custody_section, limit_sections, programme_screen
+from chainsim.chain.browse.programme_screen import (
+    custody_section,
+    limit_sections,
+    programme_screen,
+    warning_sections,
+)
+from chainsim.chain.browse.reserves import stored_statements
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
@@ -45,6 +51,8 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """For a market without any series: the only part of the programme that it needs."""
     limits: Sequence[Section] = ()
     """The programme's limits on holders, if it has any."""
+    warnings: Sequence[Section] = ()
+    """The programme's shortfalls and halts, if it has any."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -60,7 +68,9 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             units = _units(scenario, chain)
             state = _state(chain)
             history = partial(stored_history, chain)
-            programme = programme_of(state, history=history) if state else None
+            programme = (
+                programme_of(state, (), history, stored_statements(chain)) if state else None
+            )
             listed = state.entries(ACCOUNT).values() if state else ()
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
@@ -89,6 +99,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
         programme=programme_screen(programme, None).sections if programme and tokens else (),
         custody=custody,
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
+        warnings=warning_sections(programme.tokens) if programme else (),
     )
 
 

@@ -228,6 +228,12 @@ def _by_value_date(tables: Tables) -> Value:
     )
 
 
+def _lowest_backing(tables: Tables) -> Value:
+    if tables.shortfalls is None:
+        return None
+    return min((shortfall.lowest.backed_ppm for shortfall in tables.shortfalls), default=PPM)
+
+
 def _findings(check: str, category: str, tables: Tables) -> Value:
     """The number of a check's findings in a category, or in all if that is empty."""
     findings = (it for each in tables.checks if each.name == check for it in each.findings)
@@ -288,6 +294,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "dvp_settled": lambda t: sum(
         it.kind == "trade" and it.settled_us is not None for it in t.obligations
     ),
+    "lowest_share_backed_ppm": _lowest_backing,
     "reverted_blocks": partial(_findings, "agreement", ""),
     "half_settled_dvps": partial(_findings, "delivery-versus-payment", HALF),
     "stranded_reservations": partial(_findings, "delivery-versus-payment", STRANDED),

@@ -22,6 +22,7 @@ from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.money.market import LogDelays
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.service.periods import Service
 from chainsim.results.values.summary import (
@@ -90,6 +91,10 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The forgeries that nodes rejected, by reason; unset if they were not counted."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] = ()
     """The limits on holders that are exceeded after the last block."""
+
+    @property
+    def shortfalls(self) -> tuple[Shortfall, ...]:
+        return self.measures.tables.shortfalls or ()
 
     @lazy
     def held_back(self) -> HeldBack | None:

@@ -50,6 +50,7 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
     found = {
         "diverged": bool(run.divergences or (run.fork and run.fork.inquiry == "diverged")),
         "escaped": bool(run.money.escapes),
+        "shortfall": bool(run.shortfalls),
         "unpaid": run.money.has_failures("unpaid"),
         "failed": run.money.has_failures("failed", "unsold"),
         "late": timed.count("late") > 0,

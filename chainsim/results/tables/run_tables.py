@@ -15,6 +15,7 @@ from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import ValueDate
+from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.service.periods import Service
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import WatcherLine
@@ -40,6 +41,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The end of a finished run, whose simulation may stop earlier, at ``requests.end_us``."""
     loads: Sequence[ServedLoad] = ()
     """The outcome of each workload with a rate, in a finished run."""
+    shortfalls: tuple[Shortfall, ...] | None = None
+    """A finished run's shortfalls, the lowest share first; None if no vault stated a stock."""
 
     @property
     def service(self) -> Service:

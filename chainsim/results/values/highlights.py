@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
+from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.work import Wait
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
@@ -250,6 +251,9 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     leader_kept: int | msgspec.UnsetType = msgspec.UNSET
     """The number of view changes after which the same validator led as before. Unset if there was
     none, and up to release 0.17.0."""
+    shortfalls: tuple[Shortfall, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The periods in which a vault's stock didn't cover its tokens, the lowest share first. Unset
+    if there is none, and up to release 0.17.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

@@ -9,6 +9,7 @@ Tone = Literal["good", "warning", "bad"]
 Concern = Literal[
     "diverged",
     "escaped",
+    "shortfall",
     "unpaid",
     "failed",
     "late",
@@ -45,6 +46,7 @@ means that money settled which an order blocks without the faults; blocked money
 ``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
 unexpectedly, or that the target of a delayed order paid in a run without a comparison.
 ``behind`` means that the network fell behind a steady load in a load test.
+``shortfall`` means that a vault stated less stock than there were tokens, even if only for a time.
 ``unmet`` means that an expectation of business is missed, but decides no exit code.
 ``untested-faults`` means that a fault had an effect, but met no request and caused no outage."""
 Failure = Literal["safety", "liveness"]
@@ -56,10 +58,11 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     tone: Tone
     """``good``, ``warning`` or ``bad``, for the summary's three closing marks."""
     concerns: tuple[Concern, ...] = ()
-    """What needs attention: ``diverged``, ``escaped``, ``unpaid``, ``failed``, ``late``,
-    ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``, ``resisted``,
-    ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``, ``unmet``,
-    ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``, ``stuck``."""
+    """What needs attention: ``diverged``, ``escaped``, ``shortfall``, ``unpaid``, ``failed``,
+    ``late``, ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``,
+    ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``,
+    ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,
+    ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()

@@ -39,6 +39,7 @@ from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements, of_obligations
 from chainsim.results.values.nodes import FaultLine, NodeLine, Term, WatcherLine
 from chainsim.results.values.outcome import Outcome
+from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.service.periods import OUTAGE_STATES, Service
 from chainsim.results.values.work import (
@@ -234,7 +235,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``withdrawn_admissions``, ``licence_changes``, the final ``custody`` of suspended and revoked
     exchanges, its part ``stranded_by_faults``, what new custodians have ``taken_over``, site
     switches (``moves``), ``unserved`` parties and ``divergences``. ``membership_votes`` has the
-    changes that Byzantine validators opposed or had to sign.
+    changes that Byzantine validators opposed or had to sign, and ``shortfalls`` the periods in
+    which a vault's stock didn't cover its tokens.
     ``chainsim/results/values/highlights.py`` describes them all."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions and stores no blocks.
@@ -297,6 +299,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def order_fates(self) -> tuple[OrderFate, ...]:
         return (self.highlights and self.highlights.order_fates) or ()
+
+    @property
+    def shortfalls(self) -> tuple[Shortfall, ...]:
+        return (self.highlights and self.highlights.shortfalls) or ()
 
     @property
     def unserved(self) -> tuple[Unserved, ...]:

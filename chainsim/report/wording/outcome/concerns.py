@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 from chainsim.report.wording.network.steady_load import offer
+from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
     gravely_censored,
@@ -58,6 +59,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
                 yield Phrase(concern, f"{who} miscalculated a balance{ending}")
+        elif concern == "shortfall":  # The summary has a row for each of the others.
+            yield Phrase(concern, shortfall_clause(run.shortfalls[0], run.clock))
         elif concern == "censored":
             yield _censorship(run.faults)
         elif concern == "untested-order":

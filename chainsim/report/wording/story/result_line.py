@@ -22,6 +22,7 @@ MAX_LENGTH: Final = 77
 REASONS: Final[dict[Concern, str]] = {
     "diverged": "a validator miscalculated a balance",
     "escaped": "money escaped an authority's order",
+    "shortfall": "a vault reported a shortfall",
     "unpaid": "not all that was due settled",
     "failed": "not all that was due settled",
     "late": "{late} came late",

@@ -12,6 +12,7 @@ This module and ``validator_rows`` make rows with these labels:
 - ``cause``: Why settlements failed or were late.
 - ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
 - ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
+- ``shortfall``: How much a vault lacked, and when.
 - ``limit``: Which limits on holders are exceeded at the end, and the first refusal at each.
 - ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
 - ``auction``: How many of an auction's figures equal the published ones.
@@ -46,6 +47,7 @@ from chainsim.report.wording.network.steady_load import brief_load_text, load_te
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
 from chainsim.report.wording.outcome.harms import on_branch
 from chainsim.report.wording.outcome.remarks import losses, missed_aside, remarks, uncounted_wait
+from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import still_waiting
 from chainsim.report.wording.settlements import credit as credit_wording
@@ -93,6 +95,7 @@ SHOWN_ELSEWHERE: Final = (
     "unmet",
     "open",
     "overnight",
+    "shortfall",
     "unserved",
     "behind",
     "idle-faults",
@@ -131,6 +134,10 @@ def figures(
     yield Row("blocks", _blocks(summary), Topic.PERFORMANCE)
     yield Row("finality", _finality(summary), Topic.PERFORMANCE)
     yield Row("settled", _settled(summary))
+    # The opening may have the worst shortfall.
+    for shortfall in summary.shortfalls[1:] if "shortfall" in told else summary.shortfalls:
+        text = on_branch(summary, shortfall_clause(shortfall, summary.clock))
+        yield Row("shortfall", text, Topic.WARNING, "warning")
     yield from _losses(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")

@@ -118,6 +118,7 @@ def highlights_of(result: RunResult) -> Highlights:
         withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
         acts=acts_of(result, attackers),
         above_limits=result.above_limits or UNSET,
+        shortfalls=result.shortfalls or UNSET,
         stranded_by_faults=_stranded_by_faults(result) or UNSET,
         leader_kept=history.views_with_same_leader or UNSET,
     )

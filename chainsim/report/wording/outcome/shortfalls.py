@@ -1,0 +1,30 @@
+"""Words the periods in which a vault's stock didn't cover a commodity's tokens."""
+
+from __future__ import annotations
+
+from chainsim.results.values.reserves import Shortfall
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.scales import spoken
+
+
+def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:
+    """Say how much was missing, from when to when, and what holders did meanwhile."""
+    series, unit = shortfall.lowest.stock.asset, shortfall.lowest.stock.unit
+
+    def when(at_us: int | None) -> str:
+        return "an unknown time" if at_us is None else clock.at(at_us)
+
+    def were(minor: int) -> str:
+        return f"{spoken(minor, '', unit)} were" if minor else "none was"
+
+    until = when(shortfall.until_us) if shortfall.is_over else "the end"
+    source = (
+        "" if shortfall.is_recorded else "according to an attestation that the ledger refused, "
+    )
+    return (
+        f"{source}the vault lacked up to {spoken(shortfall.max_missing, series, unit)} from "
+        f"{when(shortfall.from_us)} to {until} "
+        f"({ppm_percent(shortfall.lowest.backed_ppm)} backed at worst); "
+        f"meanwhile {were(shortfall.sold)} sold and {were(shortfall.redeemed)} redeemed"
+    )

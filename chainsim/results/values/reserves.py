@@ -1,0 +1,62 @@
+"""How far a vault's stock covers a commodity's tokens, at one moment and during a run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+import msgspec
+
+from chainsim.results.values.acts import AssetTotal
+from scenarios.values.units import PPM
+
+A = TypeVar("A")
+
+
+class Backing(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
+    """A commodity's stock, by its vault's word, against its tokens at one moment."""
+
+    stock: A
+    """The unencumbered quantity in the vault."""
+    outstanding: A
+    """The quantity of the tokens, including any that the issuer holds."""
+    missing: A
+    """The quantity of the tokens that the stock doesn't cover."""
+    backed_ppm: int
+    """The share of the tokens that the stock covers, in millionths; at most 100 %. It is rounded
+    down, so that no shortfall reads as 100 %."""
+
+    @property
+    def is_short(self) -> bool:
+        return self.backed_ppm < PPM
+
+
+def backing_of(stock: int, outstanding: int, amount: Callable[[int], A]) -> Backing[A]:
+    """The backing for two quantities in minor units, which ``amount`` gives their type."""
+    missing = max(0, outstanding - stock)
+    return Backing(
+        stock=amount(stock),
+        outstanding=amount(outstanding),
+        missing=amount(missing),
+        backed_ppm=PPM * stock // outstanding if missing else PPM,
+    )
+
+
+class Shortfall(msgspec.Struct, frozen=True, kw_only=True):
+    """A period in which, by its vault's word, a commodity's stock didn't cover its tokens."""
+
+    lowest: Backing[AssetTotal]
+    """The backing when its share was lowest."""
+    max_missing: int
+    """The largest quantity that was missing, in minor units like ``sold`` and ``redeemed``."""
+    from_us: int | None
+    """When the vault's statement was executed; None if that is unknown, like ``until_us``."""
+    until_us: int | None = None
+    is_over: bool = False
+    """Whether the tokens were covered again before the run ended."""
+    is_recorded: bool = False
+    """False if the ledger refused the vault's statements, and so kept the earlier stock."""
+    sold: int = 0
+    """The quantity that was delivered against payment during the period."""
+    redeemed: int = 0
+    """The quantity that holders took out of the vault during the period."""

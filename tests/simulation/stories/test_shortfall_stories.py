@@ -1,0 +1,138 @@
+"""A vault's shortfall and a token's halt show in the verdict, the figure and on every page."""
+
+from __future__ import annotations
+
+import json
+import tomllib
+
+import pytest
+
+import chainsim
+from chainsim.api.loading import load
+from chainsim.dashboard.app import App
+from chainsim.report.pages.ledger import measures
+from chainsim.results.values.reserves import backing_of
+from chainsim.support.text.quantities import ppm_percent
+from tests.unit.dashboard.support import finish, live, screen
+
+pytestmark = pytest.mark.slow
+
+FIGURE = "lowest_share_backed_ppm"
+TONNE = 1_000
+MARKET = """
+schema = 6
+name = "tea"
+duration = "60s"
+calendar.start = 2027-07-01
+validators = 4
+consensus.signatures = "fast"
+[genesis]
+include = "none"
+currencies = ["LKR"]
+parties = [
+  { id = "treasury", role = "ministry" },
+  { id = "central", role = "central-bank" },
+  { id = "board", role = "vault" },
+  { id = "north", role = "bank", balance = ["1bn LKR"] },
+]
+series = [{ id = "TEA", instrument = "commodity", unit = "tonne", price = "1000 LKR" }]
+"""
+
+
+def market(*steps: dict, script: tuple[dict, ...] = ()) -> dict:
+    """The treasury has 1,000 tonnes of TEA before the ``steps`` and the ``script``."""
+    issue = {"at": "1s", "issue": "1000 tonnes TEA", "to": "treasury"}
+    document = tomllib.loads(MARKET) | {"steps": [issue, *steps]}
+    if script:
+        document["workload"] = [{"kind": "script", "steps": list(script)}]
+    return document
+
+
+def attestation(at: str, tonnes: int, **more: str) -> dict:
+    body = {"series": "TEA", "bars": [{"serial": "LOT", "fine_units": tonnes * TONNE}]}
+    return {"at": at, "from": "board", "tx": "VAULT_ATTEST", "body": body} | more
+
+
+def sale(at: str, tonnes: int) -> dict:
+    return {"at": at, "sell": f"{tonnes} tonnes TEA", "from": "treasury", "to": "north"}
+
+
+def redemption(at: str, tonnes: int) -> dict:
+    return {"at": at, "redeem": f"{tonnes} tonnes TEA", "from": "north"}
+
+
+def pages(document: dict, run: chainsim.Run) -> list[str]:
+    """The token's page, the programme, the report's first screen and the dashboard."""
+    app = App(live(load(document)), 1_000)
+    finish(app.run)
+    in_report = measures(run.folder, load(document)).warnings
+    texts = repr(run.chain.holders("TEA")), repr(run.chain.programme()), str(in_report)
+    return [" ".join(text.split()) for text in (*texts, screen(app, 80, 24))]
+
+
+def test_the_smallest_shortfall_does_not_read_as_fully_backed():
+    backing = backing_of(10**12 - 1, 10**12, int)
+    assert (backing.missing, ppm_percent(backing.backed_ppm)) == (1, "99.99 %")
+
+
+def test_a_refused_attestation_is_a_shortfall_with_the_business_done_since(tmp_path):
+    steps = sale("5s", 100), sale("20s", 600), redemption("25s", 200)
+    document = market(*steps, script=(attestation("10s", 400),))
+    run = chainsim.run(document, out=tmp_path)
+    (shortfall,) = run.summary.shortfalls
+    assert (run.summary.outcome.concerns, run.summary.exit_code) == (("shortfall",), 0)
+    assert (shortfall.max_missing, shortfall.sold, shortfall.redeemed) == (
+        600_000,
+        600_000,
+        200_000,
+    )
+    assert (shortfall.from_us // 10**6, shortfall.is_over, shortfall.is_recorded) == (
+        10,
+        False,
+        False,
+    )
+    assert run.summary.measured[FIGURE].value == 250_000  # 200 tonnes are left for 800
+    stored = json.loads((run.folder / "summary.json").read_text())
+    assert stored["highlights"]["shortfalls"][0]["lowest"]["backed_ppm"] == 250_000
+    assert all("40.00 %" in page for page in pages(document, run))
+
+
+def test_a_later_attestation_ends_the_shortfall_but_not_the_concern(tmp_path):
+    document = market(sale("30s", 5), script=(attestation("10s", 400), attestation("20s", 1000)))
+    run = chainsim.run(document, out=tmp_path)
+    (shortfall,) = run.summary.shortfalls
+    assert (shortfall.until_us // 10**6, shortfall.is_over, shortfall.sold) == (20, True, 0)
+    assert run.summary.outcome.tone == "warning"
+    assert not any("40.00 %" in page for page in pages(document, run))
+
+
+@pytest.mark.parametrize("is_expected_by_step", [True, False])
+def test_an_expected_refusal_is_no_concern_but_the_pages_still_show_it(
+    tmp_path, is_expected_by_step
+):
+    if is_expected_by_step:
+        document = market(script=(attestation("10s", 400, expect_code="E_BACKING"),))
+    else:
+        document = market(script=(attestation("10s", 400),))
+        document["expect"] = {"receipts": [{"tx": "VAULT_ATTEST", "code": "E_BACKING", "count": 1}]}
+    run = chainsim.run(document, out=tmp_path)
+    assert (run.summary.outcome.tone, run.summary.measured[FIGURE].value) == ("good", 1_000_000)
+    assert all("40.00 %" in page for page in pages(document, run))
+
+
+def test_a_workloads_refused_attestation_is_no_shortfall():
+    document = market()
+    document["calendar"]["day"] = "20s"
+    daily = {"kind": "commodity", "series": "TEA", "account": "north/cash", "price": 1000}
+    document["workload"] = [daily | {"bars": 1, "bar": "10 tonnes", "mint": "1 tonne"}]
+    summary = chainsim.run(document).summary
+    refusals = [tally.type for tally in summary.highlights.receipts if tally.code == "E_BACKING"]
+    assert "VAULT_ATTEST" in refusals
+    assert not summary.shortfalls
+
+
+@pytest.mark.parametrize(("bound", "is_met"), [("40%", True), ("40.01%", False)])
+def test_a_limit_judges_the_lowest_share_backed(bound, is_met):
+    document = market(script=(attestation("10s", 400),))
+    document["expect"] = {"metric": [{"name": FIGURE, "op": ">=", "value": bound}]}
+    assert chainsim.run(document).summary.ok == is_met
