@@ -23,6 +23,7 @@ from chainsim.results.values.money.market import Queues, Settlement
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.outcome import Outcome
+from chainsim.results.values.reserves import Backing
 from chainsim.results.values.service.periods import Absence, Service
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
@@ -67,6 +68,7 @@ SHOW = {
     "deals": DealLine,
     "The programme": Programme,
     "tokens": Token,
+    "backing": Backing,
     "limits": HolderLimit,
     "custody": Custody,
 }

@@ -140,6 +140,8 @@ class Holdings:
             reserves = quantity(attestation.fine_units)
             backing = recorded_backing(state, name, quantity)
             asset = replace(asset, reserves=reserves, attested=attestation.date, backing=backing)
+        if state and state.get(kinds.HALTED, name) is not None:
+            asset = replace(asset, is_halted=True)
         if state and (in_force := state.get(kinds.SERIES, name)):
             history = partial(stored_history, source.database)
             asset = replace(asset, limits=limits_in(state, in_force, source.amount, history))

@@ -195,6 +195,7 @@ def _token(
         limits=limits_in(state, series, partial(_amount, state), history),
         backing=recorded_backing(state, series.id, quantity),
         refused_backing=refused_backing(statements, series.id, quantity),
+        is_halted=state.get(kinds.HALTED, series.id) is not None,
     )
 
 

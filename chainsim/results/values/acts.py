@@ -52,9 +52,11 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     amounts: tuple[AssetTotal, ...] = ()
     """The totals that moved or were seized, that the freezes state, or that a limit stopped."""
     series: str | msgspec.UnsetType = msgspec.UNSET
-    """Set if the acts change a series' limits on holders, or meet one of them."""
+    """Set if the acts halt or resume a series, report its stock, change its limits on holders, or
+    meet one of them."""
     detail: str | msgspec.UnsetType = msgspec.UNSET
-    """With ``series``, of the first act: the new limits, or the limit and the amount that fits."""
+    """With ``series``, of the first act: the stock, the new limits, or the limit and the amount
+    that fits."""
     limit_value: Decimal | msgspec.UnsetType = msgspec.UNSET
     """The percentage or number of investors that stopped the first act. Unset for a holding
     period, and up to release 0.16.0."""

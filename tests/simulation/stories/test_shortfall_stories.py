@@ -43,7 +43,8 @@ def market(*steps: dict, script: tuple[dict, ...] = ()) -> dict:
     """The treasury has 1,000 tonnes of TEA before the ``steps`` and the ``script``."""
     issue = {"at": "1s", "issue": "1000 tonnes TEA", "to": "treasury"}
     document = tomllib.loads(MARKET) | {"steps": [issue, *steps]}
-    if script:
+    if script:  # A script that attests must do so for the issue too.
+        script = attestation("0.5s", 1000), *script
         document["workload"] = [{"kind": "script", "steps": list(script)}]
     return document
 

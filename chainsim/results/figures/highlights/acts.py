@@ -16,7 +16,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
-from chainsim.support.text.amounts import Units
+from chainsim.support.text.amounts import Units, amount
 from chainsim.support.text.holder_limits import stated_changes
 from chainsim.support.text.receipts import readable
 from chainsim.support.text.refusals import HOLDERS, limit_in
@@ -132,9 +132,9 @@ def _with_purchase(act: Act, legs: Iterable[Leg], table: SettlementTable) -> Act
     purchases = {(leg.target, leg.amount) for leg in legs if leg.asset == act.series}
     if len(purchases) != 1:
         return act
-    account, amount = purchases.pop()
+    account, quantity = purchases.pop()
     series = str(act.series)
-    total = AssetTotal(series, table.units.get(series, ""), amount)
+    total = AssetTotal(series, table.units.get(series, ""), quantity)
     return replace(act, subject=table.owner(account), amounts=(total,))
 
 
@@ -154,6 +154,10 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     body = body_in(request)
     if isinstance(body, tx.SeriesRestrict):
         return replace(act, series=body.series, detail=stated_changes(body))
+    if isinstance(body, tx.SeriesHalt | tx.SeriesResume):
+        return replace(act, series=body.series)
+    if isinstance(body, tx.VaultReport):
+        return replace(act, series=body.series, detail=_reported(body, table))
     act = replace(act, subject=_subject(body), amounts=_amounts(body, table))
     if isinstance(body, tx.Transfer | tx.ForcedTransfer) and is_move(body, owner_of):
         target = table.accounts[body.target]
@@ -162,6 +166,12 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     if receipt.type in RULINGS and verb in ("", "freeze", "unfreeze"):
         return act
     return None
+
+
+def _reported(report: tx.VaultReport, table: SettlementTable) -> str:
+    if report.amount is None:
+        return "stock confirmed"
+    return f"stock of {amount(report.amount, '', table.units[report.series])}"
 
 
 def _subject(body: tx.Body | None) -> str:
