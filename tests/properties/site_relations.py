@@ -45,6 +45,7 @@ from scenarios.values.units import parse_duration
 from tests.properties.browsing import browsing_cases
 from tests.properties.cause_relations import causes_are_recorded
 from tests.properties.proofs import proof_cases
+from tests.properties.reserve_relations import halts_are_told, shortfalls_are_told
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, site_market
 from tests.unit.dashboard.support import finish, live, until
@@ -73,6 +74,8 @@ class Facts:
             recorder.subscribe(kind, self._follow)
         recorder.subscribe(records.Moved, self.moves.append)
         self.blocks: dict[str, dict[int, Block]] = defaultdict(dict)
+        self.executed_us: dict[int, int] = {}
+        """When the block of each height was first executed."""
         recorder.subscribe(records.Executed, self._follow)
         self.dropped: list[records.Dropped] = []
         recorder.subscribe(records.Dropped, self.dropped.append)
@@ -88,6 +91,7 @@ class Facts:
                     self.own_nodes[record.node, record.number] = record.via
             case records.Executed(block=block) if block:
                 self.blocks[record.node][record.sequence] = block
+                self.executed_us.setdefault(record.sequence, record.at_us)
             case records.Final():
                 self.answered_us.setdefault((record.node, record.number), record.at_us)
                 self.answered_by[record.node, record.number] = record.via
@@ -109,6 +113,14 @@ class Facts:
         for request, sent_us in self.sent_us.items():
             if addressed or request not in self.own_nodes:
                 yield request[0], sent_us, self.answered_us.get(request, end_us)
+
+    @property
+    def agreed_chain(self) -> dict[int, Block]:
+        """By height, the blocks of the validators that never diverged."""
+        chain = {}
+        for node in self.blocks.keys() - {record.node for record in self.divergences}:
+            chain |= self.blocks[node]
+        return chain
 
     def stopped(self, node: str) -> Spans:
         return Spans.merged(map(tuple, self._stops[node]))
@@ -573,10 +585,7 @@ def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
             minor = int(number) * (1000 if unit == "oz" else 100)
             counted[verb.get("from"), asset] -= minor
             counted[verb.get("to"), asset] += minor
-    diverged = {record.node for record in trial.facts.divergences}
-    chain = {}
-    for node in trial.facts.blocks.keys() - diverged:
-        chain |= trial.facts.blocks[node]
+    chain = trial.facts.agreed_chain
     for receipt in (receipt for block in chain.values() for receipt in block.receipts):
         for posting in receipt.postings:
             posted[posting.account.partition("/")[0], posting.asset] += posting.delta
@@ -591,6 +600,8 @@ OF_ONE_RUN = (
     checks_pass,
     divergence_is_told,
     long_waits_are_told,
+    shortfalls_are_told,
+    halts_are_told,
     untested_faults_met_nothing,
     unserved_get_no_answer,
     served_get_an_answer,
@@ -619,6 +630,7 @@ def surveyed_market(seed: int) -> Table:
         has_view_change=seed % 5 in (1, 4),
         has_addressed_steps=seed % 7 in (2, 3),
         has_leaders=seed % 11 in (0, 5, 7),
+        has_shortfalls=seed % 12 in (3, 6),  # These markets leave their rules version open.
     )
 
 

@@ -15,6 +15,8 @@ from tests.properties.settlement_markets import HOUR, START, Table
 PROTOCOLS = ("pbft", "qbft", "raft")
 CITIES = ("north", "south", "east", "west", "hill")
 BANKS = ("alder", "birch", "cedar")
+RICE = "RICE"
+"""The commodity whose vault reports its stock."""
 OPENS, CLOSES = 9 * HOUR, 12 * HOUR
 """Times are drawn in minutes."""
 STOPPING = ("crash", "crash", "isolate", "partition")
@@ -29,6 +31,7 @@ def site_market(
     has_view_change: bool = False,
     has_addressed_steps: bool = False,
     has_leaders: bool = False,
+    has_shortfalls: bool = False,
 ) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
@@ -86,6 +89,8 @@ def site_market(
             _add_wheat(Stream(seed, "sites/wheat"), market)
     if seed % 5 == 3 and not has_verbs:
         _add_governance(Stream(seed, "sites/governance"), market)
+    if has_shortfalls:
+        _add_shortfalls(Stream(seed, "sites/shortfalls"), market)
     if has_addressed_steps:
         _address_steps(Stream(seed, "sites/addressed"), market)
     if has_leaders and protocol != "raft":
@@ -138,15 +143,50 @@ def _add_governance(draw: Stream, market: Table) -> None:
     market["workload"].append({"kind": "verbs", "steps": steps})
 
 
-def _add_verbs(draw: Stream, market: Table) -> None:
-    """Verbs in a bill and in gold, which no other workload touches. Some can't succeed."""
+def _add_vault(market: Table) -> None:
+    """Add a vault, unless there is one, and move the treasury to a city that partitions list."""
     genesis = market["genesis"]
+    if any(party["id"] == "vault" for party in genesis["parties"]):
+        return
     genesis["parties"].append({"id": "vault", "role": "vault", "city": _cities(market)[0]})
     treasury = next(party for party in genesis["parties"] if party["id"] == "treasury")
     treasury["city"] = _cities(market)[0]
     if treasury.get("standby", {}).get("city") == treasury["city"]:
         del treasury["standby"]  # a standby must be in another city
-    genesis["series"] += [
+
+
+def _add_shortfalls(draw: Stream, market: Table) -> None:
+    """Each bank gets 10 tonnes of rice. The vault reports more or less than those 30 tonnes while
+    the banks sell and redeem, and the authorities halt the rice or the bond for a time."""
+    _add_vault(market)
+    market["genesis"]["series"].append({"id": RICE, "instrument": "commodity", "unit": "tonne"})
+    timed = [(OPENS + 1, {"issue": f"10 tonnes {RICE}", "to": bank}) for bank in BANKS]
+    for _ in range(12):
+        giver, taker = draw.sample(BANKS, 2)
+        amount = f"{draw.between(1, 4)} tonnes {RICE}"
+        report = {"attest": f"{draw.pick((0, 5, 12, 20, 29, 40))} tonnes {RICE}"}
+        sale = {"sell": amount, "from": giver, "to": taker, "for": "100 EUR"}
+        others = {"redeem": amount, "from": giver}, {"issue": amount, "to": taker}
+        verb = draw.pick((report, report, sale, sale, *others))
+        timed.append((draw.between(OPENS + 5, CLOSES - 10), verb))
+    series, minute = draw.pick((RICE, "BOND")), draw.between(OPENS + 5, CLOSES - 50)
+    timed.append((minute, {"halt": series}))
+    if draw.below(3):
+        timed.append((minute + draw.between(1, 40), {"resume": series}))
+    steps = []
+    for minute, verb in sorted(timed, key=lambda entry: entry[0]):
+        order = draw.pick(({}, {}, {"wait": False}))
+        steps.append(verb | order | {"at": f"{minute}m", "expect_code": "any"})
+    market["workload"].append({"kind": "verbs", "steps": steps})
+    if draw.below(2):  # Business may then overtake a report.
+        at = f"{draw.between(OPENS + 5, CLOSES - 40)}m"
+        market["faults"].append({"kind": "crash", "nodes": ["vault"], "at": at, "for": "30m"})
+
+
+def _add_verbs(draw: Stream, market: Table) -> None:
+    """Verbs in a bill and in gold, which no other workload touches. Some can't succeed."""
+    _add_vault(market)
+    market["genesis"]["series"] += [
         {"id": "BILL", "instrument": "bill", "maturity_date": START + timedelta(weeks=13)},
         {"id": "GOLD", "instrument": "commodity", "metal": "gold"},
     ]

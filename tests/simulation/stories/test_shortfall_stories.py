@@ -11,9 +11,10 @@ import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
 from chainsim.report.pages.ledger import measures
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.quantities import ppm_percent
-from tests.unit.dashboard.support import finish, live, screen
+from tests.unit.dashboard.support import live, screen, until
 
 pytestmark = pytest.mark.slow
 
@@ -63,12 +64,13 @@ def redemption(at: str, tonnes: int) -> dict:
 
 
 def pages(document: dict, run: chainsim.Run) -> list[str]:
-    """The token's page, the programme, the report's first screen and the dashboard."""
+    """The token's page, the programme, the report's first screen and the dashboard's panel."""
     app = App(live(load(document)), 1_000)
-    finish(app.run)
+    until(app.run, 40_000_000)
     in_report = measures(run.folder, load(document)).warnings
     texts = repr(run.chain.holders("TEA")), repr(run.chain.programme()), str(in_report)
-    return [" ".join(text.split()) for text in (*texts, screen(app, 80, 24))]
+    panel = screen(app, 80, 24).partition("─ Programme")[2].partition("─ Activity")[0]
+    return [" ".join(text.split()) for text in (*texts, panel)]
 
 
 def test_the_smallest_shortfall_does_not_read_as_fully_backed():
@@ -124,8 +126,14 @@ def test_an_expected_refusal_is_no_concern_but_the_pages_still_show_it(
 def test_a_workloads_refused_attestation_is_no_shortfall():
     document = market()
     document["calendar"]["day"] = "20s"
-    daily = {"kind": "commodity", "series": "TEA", "account": "north/cash", "price": 1000}
-    document["workload"] = [daily | {"bars": 1, "bar": "10 tonnes", "mint": "1 tonne"}]
+    # The workload attests its 1,000 tonnes each day, but a script has found and minted more.
+    mint = {"series": "TEA", "account": "treasury/cash", "amount": 500 * TONNE}
+    minting = {"at": "6s", "from": "treasury", "cosigners": ["central"], "tx": "COMMODITY_MINT"}
+    document["steps"][0]["at"] = "3s"
+    document["workload"] = [
+        {"kind": "commodity", "series": "TEA", "price": 1000, "bars": 1, "bar": "1000 tonnes"},
+        {"kind": "script", "steps": [attestation("5s", 1500), minting | {"body": mint}]},
+    ]
     summary = chainsim.run(document).summary
     refusals = [tally.type for tally in summary.highlights.receipts if tally.code == "E_BACKING"]
     assert "VAULT_ATTEST" in refusals
@@ -137,3 +145,41 @@ def test_a_limit_judges_the_lowest_share_backed(bound, is_met):
     document = market(script=(attestation("10s", 400),))
     document["expect"] = {"metric": [{"name": FIGURE, "op": ">=", "value": bound}]}
     assert chainsim.run(document).summary.ok == is_met
+
+
+def test_reports_give_each_shortfall_a_sentence_and_the_pages_the_last_share(tmp_path):
+    stocks = {"10s": 900, "15s": 1000, "25s": 500}
+    reports = [{"at": at, "attest": f"{tonnes} tonnes TEA"} for at, tonnes in stocks.items()]
+    steps = reports[0], sale("12s", 300), *reports[1:], redemption("30s", 200)
+    run = chainsim.run(document := market(*steps), out=tmp_path)
+    told = [
+        (each.lowest.backed_ppm, each.max_missing, each.sold, each.redeemed, each.is_over)
+        for each in run.summary.shortfalls
+    ]
+    assert told == [(375_000, 500_000, 0, 200_000, False), (900_000, 100_000, 300_000, 0, True)]
+    assert (run.summary.outcome.concerns, run.summary.exit_code) == (("shortfall",), 0)
+    shown = overview_of(run.summary)
+    (row,) = [row.text for row in shown.figures if row.label == "shortfall"]
+    assert "500.000 tonnes of TEA" in shown.opening
+    assert "100.000 tonnes of TEA" in row
+    assert all("37.50 % backed" in page for page in pages(document, run))
+
+
+def test_a_confirmation_of_the_ledgers_figure_does_not_hide_a_refused_attestation(tmp_path):
+    confirmation = {"at": "15s", "from": "board", "tx": "VAULT_REPORT", "body": {"series": "TEA"}}
+    document = market(script=(attestation("10s", 400), confirmation))
+    document["genesis"]["rules_version"] = 11
+    run = chainsim.run(document, out=tmp_path)
+    assert [shortfall.is_over for shortfall in run.summary.shortfalls] == [False]
+    assert run.chain.holders("TEA").refused_backing.backed_ppm == 400_000
+
+
+@pytest.mark.parametrize("is_resumed", [False, True])
+def test_a_token_is_shown_as_halted_until_it_is_resumed(tmp_path, is_resumed):
+    steps = [{"at": "10s", "halt": "TEA"}]
+    if is_resumed:
+        steps.append({"at": "20s", "resume": "TEA"})
+    run = chainsim.run(document := market(*steps), out=tmp_path)
+    assert ["halted" in page for page in pages(document, run)] == [not is_resumed] * 4
+    acts = [(act.verb, act.series) for act in run.summary.highlights.all_acts]
+    assert acts == [("halt", "TEA"), ("resume", "TEA")][: len(steps)]

@@ -45,9 +45,7 @@ def statement_of(
     """The statement in a receipt of the ``STATEMENT_TYPES``. A refusal for any other reason than
     the quantity has none, because its sender may not even be the series' vault."""
     if isinstance(body, tx.VaultReport) and body.amount is None:
-        return (
-            None  # It only confirms the ledger's figure, and so takes back nothing.
-        )
+        return None  # It only confirms the ledger's figure, and so takes back nothing.
     if code == OK:
         return StockStatement(data["series"], int(data["fine_units"]))
     match body, decode_refusal(detail):
