@@ -22,7 +22,18 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
 URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
 HALT = "faults[0].node=city:north"
-MARKET = f"""{STEPS}
+VAULT = 'parties = [\n  { id = "vault", role = "vault", city = "south" },'
+MARKET = f"""{STEPS.replace("parties = [", VAULT)}
+[[workload.steps]]
+at = 2027-03-11T15:40:00
+from = "vault"
+tx = "VAULT_ATTEST"
+body = {{ series = "GOLD", bars = [] }}
+
+[[genesis.series]]
+id = "GOLD"
+instrument = "commodity"
+
 [[workload]]
 kind = "transfers"
 rate = "6/h"

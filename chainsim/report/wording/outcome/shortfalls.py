@@ -19,12 +19,12 @@ def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:
         return f"{spoken(minor, '', unit)} were" if minor else "none was"
 
     until = when(shortfall.until_us) if shortfall.is_over else "the end"
-    source = (
-        "" if shortfall.is_recorded else "according to an attestation that the ledger refused, "
-    )
+    # The times are the ledger's. The stock may have been missing long before the vault said so.
+    source = "the vault's reports" if shortfall.is_recorded else "a refused attestation"
+    missing = spoken(shortfall.max_missing, series, unit)
+    share = ppm_percent(shortfall.lowest.backed_ppm)
     return (
-        f"{source}the vault lacked up to {spoken(shortfall.max_missing, series, unit)} from "
-        f"{when(shortfall.from_us)} to {until} "
-        f"({ppm_percent(shortfall.lowest.backed_ppm)} backed at worst); "
-        f"meanwhile {were(shortfall.sold)} sold and {were(shortfall.redeemed)} redeemed"
+        f"according to {source}, up to {missing} were missing from {when(shortfall.from_us)} to "
+        f"{until} ({share} backed at worst); meanwhile {were(shortfall.sold)} sold and "
+        f"{were(shortfall.redeemed)} redeemed"
     )
