@@ -33,6 +33,7 @@ body = {{ series = "GOLD", bars = [] }}
 [[genesis.series]]
 id = "GOLD"
 instrument = "commodity"
+issuer_account = "cedar/a"
 
 [[workload]]
 kind = "transfers"
