@@ -22,8 +22,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
 URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
 HALT = "faults[0].node=city:north"
-VAULT = 'parties = [\n  { id = "vault", role = "vault", city = "south" },'
-MARKET = f"""{STEPS.replace("parties = [", VAULT)}
+ISSUERS = """parties = [
+  { id = "state", role = "ministry", city = "south" },
+  { id = "vault", role = "vault", city = "south" },"""
+ACCOUNTS = 'accounts = [\n  { id = "state/a", owner = "state" },'
+MARKET = f"""{STEPS.replace("parties = [", ISSUERS).replace("accounts = [", ACCOUNTS)}
 [[workload.steps]]
 at = 2027-03-11T15:40:00
 from = "vault"
@@ -33,7 +36,7 @@ body = {{ series = "GOLD", bars = [] }}
 [[genesis.series]]
 id = "GOLD"
 instrument = "commodity"
-issuer_account = "cedar/a"
+issuer_account = "state/a"
 
 [[workload]]
 kind = "transfers"
