@@ -188,7 +188,8 @@ class Capacity(Variation):
             yield "overload", f"{run}, {growth}, so {caution}; {why}"
         if passed is not None or (failed is not None and failed.row.works):
             # In a network that stands still, full windows are only a consequence.
-            yield "bottleneck", self.lowest.bottleneck.description
+            bottleneck = self.lowest.bottleneck
+            yield "bottleneck" if bottleneck.relief else "measured", bottleneck.description
         if self._has_faults:
             yield (
                 "faults",

@@ -125,7 +125,7 @@ class Costs(Outcome):
 
 
 def _overload(costs: Figures) -> str:
-    limit = f" Bottleneck: {costs.bottleneck.description}." if costs.bottleneck else ""
+    limit = f" Measured: {costs.bottleneck.description}." if costs.bottleneck else ""
     if costs.trades_per_day is None:
         return (
             "The network fell behind this workload, so it may not keep up for a day; "

@@ -104,7 +104,7 @@ def _capacity(found: OneSeed) -> dict[str, object]:
     - ``failure``: ``limit`` if that value missed the limit or failed a check, or ``backlog`` if the
       network didn't keep up.
     - ``overloaded``: The estimated throughput under overload, if it caps the result.
-    - ``bottleneck``: What limits the capacity.
+    - ``bottleneck``: What limits the capacity, or the candidates if it was not tested.
     - ``interrupted``: Whether the search was stopped before its end.
     - ``passed_so_far``: The best value so far. In an interrupted search, no long run has confirmed
       it.

@@ -117,8 +117,8 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
       with it.
     - ``backlog_growth_per_hour``: The growth of the number of requests that are due but not final.
     - ``bottleneck``: The ``description`` of the bottleneck.
-    - ``bottleneck_resource``, ``bottleneck_node``, ``bottleneck_work``, ``bottleneck_settings``:
-      The bottleneck's other fields.
+    - ``bottleneck_resource``, ``bottleneck_node``, ``bottleneck_work``, ``bottleneck_settings``,
+      ``bottleneck_is_tested``: The bottleneck's other fields.
 
     ``csv_lines`` adds the columns of money:
 
@@ -147,3 +147,4 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
         if metric.is_listed and not metric.per_asset and name not in FIGURES:
             yield name, row.metrics.get(name)
     yield "keeps_up", row.load and row.load.keeps_up
+    yield "bottleneck_is_tested", row.bottleneck.is_tested

@@ -79,9 +79,12 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
     loads = [row.load for row in rows if row.load]
     if any(load.transactions_each > 1 for load in loads):
         console.print("rates are of trades, each of which takes several transactions", style="dim")
-    for limit in dict.fromkeys(map(limit_of, loads)):
-        if limit is not None and limit.detail:
-            console.print(Text(f"{limit.name}: {limit.detail}", "dim"))
+    details: dict[Point, str] = {}  # The first seed that fell behind speaks for its row.
+    for row in rows:
+        if row.load and (limit := limit_of(row.load)) and limit.detail:
+            details.setdefault(row.point, limit.detail)
+    for point, detail in details.items():
+        console.print(Text(f"{', '.join(point)}: {detail}", "dim"))
     if count := sum(bool(load.probed_us) for load in loads):
         note = f"in {plural(count, 'run')}, the rate served and the verdict come from a longer load"
         console.print(note, style="dim")

@@ -9,7 +9,7 @@ runs it, and returns the result. ``recorded`` does that for a command, and write
 - Adding business during a run: ``recording``, ``live_verbs``, ``live_plan``.
 - Giving up a run without progress: ``message_cap``, ``patience``.
 - Judging a load for longer, and naming its limit: ``joint_load``, ``load_probe``, ``bottleneck``,
-  ``utilisation``.
+  ``utilisation``, ``candidates``, ``relief``.
 - Comparing with the run without faults: ``baseline``, ``branching``, ``paired_run``.
 - Storing and repeating a run: ``new_folder``, ``run_database``, ``replay``, ``legacy``.
 """

@@ -122,7 +122,7 @@ def _probe(
         if served.served_per_hour is None:  # Too many results are missing to measure a growth.
             until_us = min(simulation.world.now_us, load.stop_us)
             served = replace(served, served_per_hour=_pace(simulation, index, since_us, until_us))
-        if meters is not None and served.metered_us:
+        if meters is not None and served.behind_us and served.delay != "absent-client":
             served = replace(served, bottleneck=identify(meters))
         return served
     finally:

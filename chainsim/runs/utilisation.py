@@ -11,7 +11,7 @@ import msgspec
 from chainsim.results.values.steady_load import Resource, Use
 from chainsim.runs.build import Simulation
 from chainsim.simulation.send_queue import COALESCED
-from chainsim.trace.records import MessageMoved, Worked
+from chainsim.trace.records import Executed, MessageMoved, Worked
 from consensus.messages import Request
 from consensus.messages.common import Proposal
 from consensus.types import Digest, NodeId
@@ -35,11 +35,9 @@ class Utilisation:
         self.until_us: Final = until_us
         self._wire_bytes: Final = simulation.world.network.wire_bytes
         self.blocks = 0
-        """The number of proposals with at least one request."""
-        self.overfull_blocks = 0
-        """Full proposals that left further requests waiting at the proposer."""
+        """The number of executed blocks with at least one request."""
         self.block_limits: Final[Counter[str]] = Counter()
-        """The overfull proposals by the parameter that limited them."""
+        """The full blocks, counted by the parameter that limited them."""
         self.paced_blocks = 0
         """Proposals that left requests waiting although they were not full."""
         self.proposers: Final[set[NodeId]] = set()
@@ -54,6 +52,8 @@ class Utilisation:
         """For each validator, the arrival times of requests, oldest first."""
         self._proposed: Final[set[Digest]] = set()
         """The digests of proposed batches and of their requests."""
+        self._height = 0
+        simulation.recorder.subscribe(Executed, self._on_executed)
         simulation.recorder.subscribe(Worked, self._on_worked)
         simulation.recorder.subscribe(MessageMoved, self._on_moved)
         simulation.world.network.on_window_wait = self._on_window_wait
@@ -86,6 +86,10 @@ class Utilisation:
             use = self._use(node, "link", Counter({**work_ns, proposal: turns * work_ns[proposal]}))
             yield msgspec.structs.replace(use, peer=peer, window=True, in_turn=in_turn)
 
+    def busiest(self) -> Use | None:
+        """The busiest CPU or link; None if none worked in the period."""
+        return max(self.uses(), key=lambda use: use.busy_ppm, default=None)
+
     def _on_window_wait(
         self, node: NodeId, peer: NodeId, kind: str, since_us: int, until_us: int
     ) -> None:
@@ -117,6 +121,16 @@ class Utilisation:
         nominal_us = sum(parts_us.values())  # differs from the busy time on a slowed CPU
         for kind, part_us in parts_us.items():
             self._cpu_ns[record.node][kind] += 1000 * busy_us * part_us // nominal_us
+
+    def _on_executed(self, record: Executed) -> None:
+        """Counts each block once. Proposals would not do, because Raft sends none."""
+        if record.sequence <= self._height or record.block is None:
+            return
+        self._height, batch = record.sequence, record.block.batch
+        if batch.requests and self.since_us <= record.at_us < self.until_us:
+            self.blocks += 1
+            if limit := self.simulation.context.block_limit(batch):
+                self.block_limits[limit] += 1
 
     def _on_moved(self, record: MessageMoved) -> None:
         message = record.message
@@ -178,10 +192,6 @@ class Utilisation:
             del waiting[oldest]
         if is_measured:
             self.proposers.add(node)
-            self.blocks += 1
-            limit = self.simulation.context.block_limit(batch)
             arrived_us = next(iter(waiting.values()), batch.time_us)
-            if arrived_us < batch.time_us:
-                self.overfull_blocks += bool(limit)
-                self.block_limits.update([limit] if limit else [])
-                self.paced_blocks += not limit
+            if arrived_us < batch.time_us and not self.simulation.context.block_limit(batch):
+                self.paced_blocks += 1

@@ -32,22 +32,47 @@ class Use(msgspec.Struct, frozen=True, kw_only=True):
     CPU, message types for a link."""
 
 
+class Relief(msgspec.Struct, frozen=True, kw_only=True):
+    """The rates at which one overload's arrivals were served before and after a setting changed."""
+
+    setting: str
+    """The setting that was doubled or halved."""
+    value: str
+    """Its new value, as ``--set`` takes it."""
+    offered_per_hour: int
+    """The rate of the overload, which caps ``after_per_hour``."""
+    before_per_hour: int
+    """The rate served with the scenario's own value."""
+    after_per_hour: int
+    """The rate served with the new value."""
+
+    def gains(self, factor: Fraction) -> bool:
+        """Whether the rate served rose by more than ``factor``."""
+        return self.after_per_hour > factor * self.before_per_hour
+
+
 class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
-    """The limit on throughput in a period of a run."""
+    """The tested limit on throughput, or else the candidates that were measured in a period."""
 
     resource: Literal["cpu", "link", "downlink", "setting", "none"]
-    """A node's ``cpu``, ``link`` or ``downlink``, a ``setting``, or ``none`` if latency or a fault
-    decides."""
+    """What the first of ``settings`` governs: a node's ``cpu``, ``link`` or ``downlink``, or else
+    ``setting``. It is ``none`` if ``settings`` is empty."""
     node: NodeId = ""
-    """The node with that CPU or link, or the client whose request window is full."""
+    """The node with that CPU or link, or the client whose request window or pool is full."""
     work: str = ""
-    """The bottleneck's main work: ``signing``, ``verifying``, ``executing`` or a message type."""
+    """The work on that resource: ``signing``, ``verifying``, ``executing`` or a message type."""
     settings: tuple[str, ...] = ()
-    """The scenario settings that determine the limit, the main one first."""
+    """If ``is_tested``, the setting whose relief helped, if any did. Otherwise up to three
+    candidates, the likeliest first, whose relief may change nothing."""
     description: str
-    """The limit in words."""
+    """In words: the gain from the relief, or the measurements and a ``--vary`` to test them."""
     busiest: Use | None = None
-    """The busiest CPU or link that the network depends on, whether or not it is the limit."""
+    """The busiest CPU or link, whether or not it is the limit."""
+    is_tested: bool = False
+    """Whether a trial relieved the likeliest settings, one at a time."""
+    relief: Relief | None = None
+    """The trial that confirmed the limit: its ``setting`` and new ``value``, and the rates
+    ``offered_per_hour``, ``before_per_hour`` and ``after_per_hour``."""
 
 
 class Backlog(msgspec.Struct, frozen=True, kw_only=True):
@@ -100,9 +125,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, the
     clients' windows (``request_window``) or waits for ``earlier-steps``."""
     bottleneck: Bottleneck | None = None
-    """The bottleneck in the second half of ``behind_us``; None if faults explain the backlog, or if
-    it could not be measured. Real runs, interrupted runs and replays have none, so the summary may
-    name just "the network" as their limit."""
+    """The result of a trial, or else the candidates in the second half of ``behind_us``. None if
+    faults explain the backlog, and in real runs, interrupted runs and replays."""
     needs_us: int | None = None
     """If the load was too short to tell: a length that may suffice."""
     kept_up_us: int | None = None

@@ -15,8 +15,8 @@ the result. A bisected result is confirmed in a load ten times as long as the sc
 A predicted rate begins with the scenario's own load at the range's low end, which ends a hopeless
 search early. A probe of the high end follows, which has no checks and only chooses the next run.
 
-``chainsim/runs/bottleneck.py`` examines the second half of the load, at the lowest value that
-fails.
+The bottleneck is that of the lowest value that fails. Unless the network kept up with that value, a
+trial tests it (``chainsim/runs/relief.py``).
 """
 
 from __future__ import annotations
@@ -32,7 +32,14 @@ import msgspec
 from chainsim.results.values.steady_load import Bottleneck
 from chainsim.runs.joint_load import SteadyLoad, as_pure_load, steady_load
 from chainsim.runs.load_probe import rough_rate
-from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure
+from chainsim.studies.planning.variation import (
+    Limit,
+    Point,
+    RunRow,
+    Search,
+    bottleneck_by_trial,
+    measure,
+)
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import LOAD_PERCENTILES
 
@@ -156,6 +163,7 @@ class CapacitySearch:
             for value in search.open():
                 search.record(value, (yield from self._passes(value)))
             best, edge, result = yield from self._confirmed(search, low)
+        yield from self._test_bottleneck(search)
         trials, passed = self._sorted(search), self._trials[result]
         # Higher values may have passed a run, which a failure below them overrules.
         highest = search.number(best)
@@ -168,6 +176,16 @@ class CapacitySearch:
             overloaded=None if edge == best else edge,
             overload=None if edge == best else self._overload,
         )
+
+    def _test_bottleneck(self, search: Search) -> Steps[None]:
+        """Replaces the measured candidates of the lowest failing value with a trial's result."""
+        failed = next((trial for trial in self._sorted(search) if trial.failure), None)
+        load = failed.row.load if failed else None
+        if failed is None or load is None or load.keeps_up or not failed.past_faults:
+            return
+        if tested := (yield partial(bottleneck_by_trial, self._load(failed.row.point), load)):
+            row = msgspec.structs.replace(failed.row, bottleneck=tested)
+            self._trials[failed.value] = msgspec.structs.replace(failed, row=row)
 
     def _can_predict(self, value: str) -> bool:
         """Whether only the rate decides. A fault's effect can take minutes to show."""

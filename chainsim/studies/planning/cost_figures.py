@@ -71,7 +71,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """False if the backlog grew or, without a steady load, requests were left open. The figures
     then cover only the transactions that got through."""
     bottleneck: Bottleneck | None = None
-    """The limit on throughput, if the load was not sustained."""
+    """The untested candidates for the limit on throughput, if the load was not sustained."""
     archive_bytes_per_year: int = 0
     """The growth, in the first year, of an archive of every block with its receipts and
     certificate. Only the ``archive/`` of a deployed node keeps old blocks."""

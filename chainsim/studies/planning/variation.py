@@ -28,7 +28,7 @@ from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
-from chainsim.runs.bottleneck import identify, with_bottlenecks
+from chainsim.runs.bottleneck import by_trial, identify, with_bottlenecks
 from chainsim.runs.build import build
 from chainsim.runs.joint_load import SteadyLoad, steady_load
 from chainsim.runs.load_probe import with_probe
@@ -103,7 +103,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the number of requests that are due but not final is ``growing``, and its
     ``growth_per_hour``."""
     bottleneck: Bottleneck = Bottleneck(resource="none", description="not measured")
-    """The bottleneck in the second half of the steady load, or else in the whole run."""
+    """The bottleneck of the steady load, if it fell behind. Otherwise the candidates in the second
+    half of that load, or in the whole run if it has none."""
     failures: tuple[str, ...] = ()
     """One line for each unexpected violation and each unmet expectation."""
     undecided: bool = False
@@ -242,6 +243,12 @@ def measure(
     return row
 
 
+def bottleneck_by_trial(scenario: Scenario, load: ServedLoad) -> Bottleneck | None:
+    """The bottleneck of a search's load, if a trial is possible. Raises ``Abandoned``."""
+    with abandonable(), keeping_origin(scenario):
+        return by_trial(scenario, load, checkpoint)
+
+
 def _row_of_steps(scenario: Scenario, point: Point) -> RunRow:
     """Repeats the steps of a run of the protocol alone, which has no load, bytes or money."""
     run = ScheduledRun(scenario)
@@ -299,7 +306,7 @@ class MeteredRun:
         bottleneck = identify(self._utilisation)
         loads = result.measures.tables.loads
         known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
-        return RunRow(
+        row = RunRow(
             point=point,
             seed=scenario.seed,
             exit_code=int(result.exit_code),
@@ -324,8 +331,12 @@ class MeteredRun:
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
-            loads=with_bottlenecks(scenario, loads, known, checkpoint),
+            loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
         )
+        # The verdict may come from a longer load, and the bottleneck must come from the same.
+        if row.load and row.load.bottleneck:
+            return msgspec.structs.replace(row, bottleneck=row.load.bottleneck)
+        return row
 
 
 def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> RunRow:

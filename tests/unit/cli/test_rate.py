@@ -151,7 +151,7 @@ def test_second_load_that_falls_behind_gets_a_row_too():
     summary = api.run(SMALL + burst, ["cpu.execute=20ms"]).summary
     _, second = summary.load.steady
     assert (second.keeps_up, second.probed_us) == (False, None)
-    assert second.bottleneck.settings == ("cpu.execute",)
+    assert (second.bottleneck.settings[0], second.bottleneck.is_tested) == ("cpu.execute", False)
     assert [row.style for row in load_rows(summary)] == ["", "warning"]
 
 
@@ -171,12 +171,12 @@ def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs
     heading, *rows = (line.split() for line in done.stdout.splitlines()[:5])
     assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "keeps", "up"]
     assert [(row[0], row[1], row[-1]) for row in rows] == [
-        *(("4", "10/s", "yes"), ("4", "100/s", "CPU")),
-        *(("7", "10/s", "yes"), ("7", "100/s", "CPU")),
+        *(("4", "10/s", "yes"), ("4", "100/s", "cpu.execute")),
+        *(("7", "10/s", "yes"), ("7", "100/s", "cpu.execute")),
     ]
     single = words(chainsim("run", "--rate", "100", *options, CHAINSIM_BRIEF="1").stdout)
     assert f"served about {rows[1][2].removeprefix('~')} p50 {rows[1][3]}" in single
-    assert f"limit: {rows[1][-2]} CPU" in single
+    assert "limit: cpu.execute cpu.execute=10ms serves" in single
     chart = Path("load.svg").read_text()
     assert all(label in chart for label in ("validators 7", "falls behind", "served"))
 

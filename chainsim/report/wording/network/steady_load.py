@@ -6,8 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.results.values.measured import Measured
-from chainsim.results.values.steady_load import WINDOW_SETTING, Bottleneck, Delay, ServedLoad
-from chainsim.support.text.names import shown_node
+from chainsim.results.values.steady_load import WINDOW_SETTING, Delay, ServedLoad
 from chainsim.support.text.quantities import long_duration, per_second
 from scenarios.reading.by_hand import DURATION
 from scenarios.tables.metrics import LOAD_PERCENTILES
@@ -21,21 +20,21 @@ WHOLE_FROM_PER_HOUR: Final = 100 * 3600
 
 
 class Limit(NamedTuple):
-    """The resource, setting or fault that limited the rate served, in words."""
+    """Why a load fell behind, in words."""
 
     name: str
+    """The tested setting or the fault that limited the rate served; empty if none is known."""
     detail: str = ""
-    """The setting that moves the limit, or a warning that the limit is not the network's."""
+    """The gain from relieving that setting, or else what was measured."""
 
 
 _OF_DELAYS: Final[dict[Delay, Limit]] = {
     "outage": Limit("an outage"),
     "absent-client": Limit("a client without service"),
-    "earlier-steps": Limit("waits for earlier steps", "not the network's capacity"),
-    "request_window": Limit("the clients' windows", f"not the network; raise {WINDOW_SETTING}"),
-    "network": Limit("the network"),
+    "earlier-steps": Limit("waits for earlier steps", "this is not the network's capacity"),
+    "request_window": Limit("", f"requests waited mostly for their clients' {WINDOW_SETTING}"),
+    "network": Limit(""),
 }
-_RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink"}
 
 
 def rate(per_hour: int | None, things: str = "") -> str:
@@ -48,31 +47,24 @@ def rate(per_hour: int | None, things: str = "") -> str:
 
 
 def limit_of(load: ServedLoad) -> Limit | None:
-    """The limit on a load's rate; None unless the network fell behind.
-
-    A saturated resource or a full block also fills the clients' windows and holds up later steps,
-    so those count only without one.
-    """
+    """The limit on a load's rate; None unless the network fell behind."""
     if load.delay is None:
         return None
-    bottleneck = load.bottleneck or Bottleneck(resource="none", description="")
-    setting = bottleneck.settings[0] if bottleneck.settings else ""
-    if bottleneck.resource in _RESOURCES:
-        name = f"{shown_node(bottleneck.node)}'s {_RESOURCES[bottleneck.resource]}"
-        return Limit(name, setting)
-    if setting == WINDOW_SETTING and load.delay == "network":
-        return _OF_DELAYS["request_window"]
-    if setting and setting != WINDOW_SETTING:
-        return Limit(setting)
-    if load.bottleneck and load.delay == "network":
-        return Limit("slow consensus", "no CPU, link, block or window was full")
-    return _OF_DELAYS[load.delay]
+    bottleneck, of_delay = load.bottleneck, _OF_DELAYS[load.delay]
+    if bottleneck is None:
+        return of_delay
+    if bottleneck.relief:
+        return Limit(bottleneck.relief.setting, bottleneck.description)
+    # A saturated resource also holds up later steps, so those count only without one.
+    if of_delay.name and bottleneck.resource == "none":
+        return of_delay
+    return Limit("", bottleneck.description)
 
 
 def keeps_up_cell(load: ServedLoad) -> str:
     """A table's answer to whether the network keeps up, with the limit if it doesn't."""
     if limit := limit_of(load):
-        return f"no: {limit.name}"
+        return f"no: {limit.name}" if limit.name else "no"
     if load.keeps_up:
         return "yes"
     return TOO_SHORT if load.needs_us else UNKNOWN
@@ -120,7 +112,8 @@ def _rates(load: ServedLoad) -> str:
 def _falling_behind(load: ServedLoad) -> str:
     if (limit := limit_of(load)) is None:
         return ""
-    return f"falls behind{GAP}limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else "")
+    verdict = f"falls behind{GAP}limit: {limit.name}" if limit.name else "falls behind"
+    return "\n".join(filter(None, (verdict, limit.detail)))
 
 
 def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:

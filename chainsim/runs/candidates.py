@@ -1,0 +1,155 @@
+"""Lists the settings that may limit a run's throughput, from what its meters measured.
+
+The order is only a guess, because one saturated resource also fills blocks and request windows. It
+decides which settings ``relief`` tries first, so a poor order can leave a limit unnamed, but can't
+name a wrong one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from functools import reduce
+from typing import Any, Final, NamedTuple
+
+from chainsim.results.values.steady_load import WINDOW_SETTING, Use
+from chainsim.runs.utilisation import Utilisation
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import percent
+from consensus.limits import BATCH_BYTES
+from consensus.types import NodeId
+from scenarios.schema import Scenario, own_values
+from scenarios.support.rng import PPM
+from scenarios.syntax.overrides import parse_path
+
+BUSY_PPM: Final = 500_000
+"""A resource that is this busy is worth stating. It need not reach 100 % to be the limit, because
+it idles during message trips whenever new work waits for earlier work to finish."""
+MIN_SHOWN_PPM: Final = 50_000
+"""Smaller shares of a resource's work are left out of descriptions."""
+FSYNCS_PER_BLOCK: Final = 4
+_CPU_COSTS: Final = {"signing": "cpu.sign", "verifying": "cpu.verify", "executing": "cpu.execute"}
+
+# A CPU or link ranks by its busy share, from 0 to 1. Other signs rank at most as high as these
+# weights: the more often a sign is only the consequence of another limit, the lower it ranks.
+POOL_RANK: Final = PPM
+FULL_BLOCKS_RANK: Final = 800_000
+SMALL_BLOCKS_RANK: Final = 600_000
+WINDOW_RANK: Final = 500_000
+WAITING_RANK: Final = 450_000
+
+
+class Candidate(NamedTuple):
+    """A setting that may limit throughput."""
+
+    setting: str
+    value: int
+    """The setting's value; 0 if it is no number that could be doubled or halved."""
+    rank_ppm: int
+    sign: str = ""
+    """The measurement that points to the setting, in words; empty if none stands out."""
+    use: Use | None = None
+    """The CPU or link whose work the setting prices."""
+    work: str = ""
+    client: NodeId = ""
+    """The client with more open requests than the setting allows."""
+
+
+def candidates_of(measured: Utilisation) -> list[Candidate]:
+    """The candidates of the measured period, the likeliest first, and each setting once."""
+    every = (*_of_resources(measured), *_of_blocks(measured), *_of_clients(measured))
+    by_setting: dict[str, Candidate] = {}
+    for candidate in sorted(every, key=lambda candidate: -candidate.rank_ppm):
+        if candidate.rank_ppm > 0:
+            by_setting.setdefault(candidate.setting, candidate)
+    return list(by_setting.values())
+
+
+def described(use: Use) -> str:
+    """A sentence such as ``v0's CPU was 97 % busy (signing 80 %, verifying 20 %)``."""
+    name = f"{shown_node(use.node)}'s {'CPU' if use.resource == 'cpu' else use.resource}"
+    if use.peer:
+        name += f" to {shown_node(use.peer)}"
+    if use.window:
+        name = f"the TCP window on {name}"
+    if use.in_turn:
+        name += ", with those of the other proposers in turn,"
+    shown = [(kind, ppm) for kind, ppm in use.work_ppm.items() if ppm >= MIN_SHOWN_PPM]
+    work = ", ".join(f"{kind} {percent(ppm, PPM)}" for kind, ppm in shown)
+    return f"{name} was {percent(use.busy_ppm, PPM)} busy ({work})"
+
+
+def _of_resources(measured: Utilisation) -> Iterator[Candidate]:
+    """The price of each kind of work on each CPU and link."""
+    scenario = measured.simulation.scenario
+    for use in measured.uses():
+        main_ppm = max(use.work_ppm.values(), default=0)
+        for work, share_ppm in use.work_ppm.items():
+            setting = _price(scenario, use, work)
+            rank_ppm = use.busy_ppm * share_ppm // main_ppm
+            sign = described(use) if rank_ppm >= BUSY_PPM else ""
+            yield Candidate(setting, _value(scenario, setting), rank_ppm, sign, use, work)
+
+
+def _of_blocks(measured: Utilisation) -> Iterator[Candidate]:
+    """The settings that limit the size of blocks, or the pace at which they follow each other."""
+    scenario, blocks = measured.simulation.scenario, measured.blocks
+    for limit, count in measured.block_limits.items():
+        setting = f"consensus.{limit}"
+        value = _value(scenario, setting) or BATCH_BYTES  # Only the bytes may be left out.
+        sign = "blocks were full" if 2 * count > blocks else ""
+        yield Candidate(setting, value, FULL_BLOCKS_RANK * count // blocks, sign)
+    if paced := min(measured.paced_blocks, blocks):
+        # Leaders may keep blocks small to meet the shorter of the two time-outs.
+        timeouts = "consensus.request_timeout", "consensus.view_change_timeout"
+        value, setting = min((_value(scenario, setting), setting) for setting in timeouts)
+        sign = "blocks had room while requests waited" if 2 * paced > blocks else ""
+        yield Candidate(setting, value, SMALL_BLOCKS_RANK * paced // blocks, sign)
+    for setting, waits in (("consensus.block_interval", 1), ("disk.fsync", FSYNCS_PER_BLOCK)):
+        value = _value(scenario, setting)
+        waited_us = min(measured.length_us, blocks * waits * value)
+        yield Candidate(setting, value, WAITING_RANK * waited_us // measured.length_us)
+
+
+def _of_clients(measured: Utilisation) -> Iterator[Candidate]:
+    """The caps on one client's requests that its backlog exceeded at the end of the period."""
+    simulation, end_us = measured.simulation, measured.since_us + measured.length_us
+    requests = simulation.measurement.requests(simulation.world.now_us)
+    # A request that still waits for earlier steps has not been offered to its client.
+    offered = (row for row in requests.rows if (row.offered_us or end_us) < end_us)
+    backlogs = Counter(row.client for row in offered if requests.ended_us(row) >= end_us)
+    # In a network that stands still, a backlog says nothing about these caps.
+    if not (backlogs and measured.blocks):
+        return
+    [(client, backlog)] = backlogs.most_common(1)
+    window, pool = requests.window, simulation.context.parameters.limits.pool_per_client
+    if pool < min(backlog, window):
+        sign = f"{shown_node(client)} had more requests open than a pool keeps"
+        yield Candidate("consensus.limits.pool_per_client", pool, POOL_RANK, sign, client=client)
+    if window < backlog:
+        sign = f"{shown_node(client)}'s request window was full"
+        yield Candidate(WINDOW_SETTING, window, WINDOW_RANK, sign, client=client)
+
+
+def _price(scenario: Scenario, use: Use, work: str) -> str:
+    """The setting that determines how long ``work`` takes on the resource ``use``."""
+    if use.window:
+        return "network.loss" if scenario.network.loss else "network.latency"
+    if use.peer:
+        return "faults"
+    if use.resource == "cpu":
+        shared = _CPU_COSTS[work]
+    else:
+        shared = "network.bandwidth" if use.resource == "link" else "network.downlink"
+    own = use.node, shared.removeprefix("network.")
+    return next((path for path, node, name in own_values(scenario) if (node, name) == own), shared)
+
+
+def _value(scenario: Scenario, setting: str) -> int:
+    """The value of a setting; 0 if it is left out, or is no number."""
+
+    def child(table: Any, step: str | int) -> Any:
+        return table[step] if isinstance(step, int) else getattr(table, step)
+
+    value = reduce(child, parse_path(setting) or (), scenario)
+    return value if isinstance(value, int) and setting != "network.latency" else 0

@@ -1,0 +1,156 @@
+"""Tests which setting limits an overloaded network, by relieving one setting at a time.
+
+A first probe overloads the network as it is, and its meters give the candidates. Each further probe
+repeats that load with one candidate doubled, or halved if it is a cost. Arrivals are even, so that
+chance decides little. A probe has no checks, and only the faults that began before the overload.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from fractions import Fraction
+from typing import Any, Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.tables.requests.steady_loads import arrivals_of
+from chainsim.results.values.steady_load import Relief, ServedLoad, Use
+from chainsim.runs.build import build
+from chainsim.runs.candidates import Candidate, candidates_of
+from chainsim.runs.joint_load import SteadyLoad, steady_load
+from chainsim.runs.utilisation import Utilisation
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import Progress
+from scenarios.schema import ConsensusLimits, Scenario
+from scenarios.syntax.overrides import parse_path
+from scenarios.values.units import HOUR_US, show_bandwidth, show_duration, show_ppm
+
+PROBE_US: Final = 20_000_000
+"""The least length of a probe's overload. Shorter ones named wrong settings more often."""
+PROBE_BLOCKS: Final = 10
+"""The least length of that overload in block intervals."""
+MAX_REQUESTS: Final = 10_000
+"""The number of requests that all probes of a trial may offer together."""
+MAX_TRIES: Final = 3
+OVERLOAD: Final = Fraction(3, 2)
+"""The least factor by which the offer exceeds the rate that the load was served at."""
+MIN_GAIN: Final = Fraction(11, 10)
+"""The factor by which a relief must raise the rate served, for its setting to be the limit."""
+CLEAR_GAIN: Final = Fraction(5, 4)
+"""A gain that ends the trial. A smaller one may hide a much larger gain from another setting."""
+
+_DURATIONS: Final = ("sign", "verify", "execute", "fsync", "interval", "timeout")
+_HALVED: Final = ("sign", "verify", "execute", "fsync", "interval", "loss")
+
+OnProgress = Callable[[Progress], None] | None
+
+
+class Probed(NamedTuple):
+    """What one probe measured. Only a metered probe has candidates and a busiest resource."""
+
+    served_per_hour: int
+    candidates: Sequence[Candidate] = ()
+    busiest: Use | None = None
+
+
+def relieved(candidate: Candidate) -> int:
+    """The value that relieves a candidate: half of a cost or a wait, and twice anything else."""
+    return candidate.value // 2 if candidate.setting.endswith(_HALVED) else 2 * candidate.value
+
+
+def written(setting: str, value: int) -> str:
+    """A candidate's value as ``--set`` and ``--vary`` take it."""
+    if setting.endswith(_DURATIONS):
+        return show_duration(value)
+    if setting.endswith(("bandwidth", "downlink")):
+        return show_bandwidth(value)
+    return str(show_ppm(value) if setting.endswith("loss") else value)
+
+
+def try_reliefs(
+    scenario: Scenario, load: ServedLoad, progress: OnProgress
+) -> tuple[Probed, list[Relief]] | None:
+    """The probe of the unchanged network, and the reliefs that were tried on ``load``. None if two
+    probes would need too many requests, or if the network was not overloaded."""
+    offer = max(load.offered_per_hour, round(OVERLOAD * (load.served_per_hour or 0)))
+    requests_left = MAX_REQUESTS
+    # The rate served was an estimate. If it was too low, a higher offer makes room for a gain.
+    for offered_per_hour in (offer, round(OVERLOAD * offer)):
+        overload, since_us = _overload(scenario, load, offered_per_hour)
+        requests = max(1, overload.requests_per_hour * overload.length_us // HOUR_US)
+        if 2 * requests > requests_left:
+            return None
+        requests_left -= requests
+        before = _probe(overload, since_us, progress, is_metered=True)
+        if CLEAR_GAIN * before.served_per_hour < offered_per_hour:
+            break
+    else:
+        return None
+
+    reliefs = []
+    numeric = [candidate for candidate in before.candidates if candidate.value]
+    for candidate in numeric[: min(MAX_TRIES, requests_left // requests)]:
+        setting, value = candidate.setting, relieved(candidate)
+        changed = _changed(overload.scenario, parse_path(setting) or (), value)
+        after = _probe(replace(overload, scenario=changed), since_us, progress)
+        relief = Relief(
+            setting=setting,
+            value=written(setting, value),
+            offered_per_hour=offered_per_hour,
+            before_per_hour=before.served_per_hour,
+            after_per_hour=after.served_per_hour,
+        )
+        reliefs.append(relief)
+        if relief.gains(CLEAR_GAIN):
+            break
+    return before, reliefs
+
+
+def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[SteadyLoad, int]:
+    """The load of a probe, and the time from which it is judged: the last change of a fault."""
+    workloads: list[Any] = list(scenario.workload)
+    workloads[load.workload] = replace(workloads[load.workload], rate=per_hour, arrivals="even")
+    steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
+    assert steady is not None
+    since_us = load.behind_us[0] if load.behind_us else steady.start_us
+    stop_us = since_us + max(PROBE_US, PROBE_BLOCKS * scenario.consensus.block_interval)
+    faults = tuple(fault for fault in scenario.faults if (fault.at or 0) <= since_us)
+    steady = replace(steady, scenario=replace(steady.scenario, faults=faults))
+    return steady.lasting(stop_us - steady.start_us), since_us
+
+
+def _changed(table: Any, steps: Sequence[str | int], value: int) -> Any:
+    """A copy of a scenario's ``table`` with ``value`` at the path ``steps``."""
+    if not steps:
+        return value
+    step, *rest = steps
+    if isinstance(step, int):
+        return (*table[:step], _changed(table[step], rest, value), *table[step + 1 :])
+    # Only the table of limits can be left out although one of its settings is a candidate.
+    inner = getattr(table, step) or ConsensusLimits()
+    return replace(table, **{step: _changed(inner, rest, value)})
+
+
+def _probe(
+    load: SteadyLoad, since_us: int, progress: OnProgress, *, is_metered: bool = False
+) -> Probed:
+    """Measures the last two thirds of the time from ``since_us``; the first third warms up."""
+    third_us = (load.stop_us - since_us) // 3
+    middle_us = load.stop_us - third_us
+    simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
+    simulation.enable_shortcuts()
+    try:
+        meters = Utilisation(simulation, since_us + third_us, load.stop_us) if is_metered else None
+        with gc_disabled():
+            simulation.world.run(load.stop_us, progress=progress)
+        rows = arrivals_of(simulation.measurement.requests(load.stop_us).rows, load.main)
+        # A result counts less the further it is from the middle, so that it doesn't matter whether
+        # a large block falls just inside or outside the period.
+        distances_us = (abs(row.final_us - middle_us) for row in rows if row.final_us)
+        weights_us = sum(max(0, third_us - distance_us) for distance_us in distances_us)
+        served_per_hour = weights_us * HOUR_US // third_us**2
+        if meters is None:
+            return Probed(served_per_hour)
+        return Probed(served_per_hour, candidates_of(meters), meters.busiest())
+    finally:
+        simulation.discard()

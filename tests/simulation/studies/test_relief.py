@@ -1,0 +1,82 @@
+"""A load test names a limit only after a trial, on networks whose limit follows from arithmetic."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+import chainsim
+from chainsim.api.varying import cells
+from chainsim.report.wording.network.steady_load import limit_of
+from chainsim.studies.planning.variation import measure
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+
+NETWORK = """
+schema = 6
+name = "net"
+duration = "60s"
+validators = 4
+genesis.include = "cash"
+consensus.signatures = "fast"
+workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "11s", ordered = false }]
+"""
+BESU = ("consensus.protocol=besu", "consensus.request_timeout=4s")
+BLOCKS_OF_FIVE = (*BESU, "consensus.block_max_txs=5")
+"""One block of five transactions a second."""
+RAFT = ("consensus.protocol=raft", "consensus.checkpoint_interval=1", "consensus.window=2")
+
+
+def load_of(rate, *settings):
+    run = chainsim.run(NETWORK, settings, rate=rate, duration="3s", trace="off")
+    return run.summary.load.steady[0]
+
+
+@pytest.mark.parametrize(
+    ("rate", "settings", "relief"),
+    [
+        (9, (*BLOCKS_OF_FIVE, "network.bandwidth=200kbit"), "consensus.block_max_txs=10"),
+        (
+            15,
+            (*RAFT, "consensus.block_max_txs=1", "network.latency=120ms"),
+            "consensus.block_max_txs=2",
+        ),
+        (15, ('validators[0].cpu.sign="100ms"',), "validators[0].cpu.sign=50ms"),
+        (15, (*BESU, "consensus.limits.pool_per_client=1"), "consensus.limits.pool_per_client=2"),
+    ],
+)
+def test_trial_names_the_setting_whose_relief_helps(rate, settings, relief):
+    load = load_of(rate, *settings)
+    tested = load.bottleneck.relief
+    assert f"{tested.setting}={tested.value}" == relief
+    assert load.bottleneck.settings == (limit_of(load).name,) == (tested.setting,)
+    assert tested.after_per_hour > 1.25 * tested.before_per_hour
+
+
+def test_setting_is_not_named_if_a_second_limit_takes_its_place():
+    load = load_of(9, *BLOCKS_OF_FIVE, "consensus.block_max_bytes=1600")
+    assert (load.keeps_up, load.bottleneck.is_tested) == (False, True)
+    assert load.bottleneck.settings == ("consensus.block_interval",)
+
+
+def test_trial_without_a_gain_names_no_limit(monkeypatch):
+    monkeypatch.setattr("chainsim.runs.relief.MAX_TRIES", 1)
+    load = load_of(9, *BLOCKS_OF_FIVE, "consensus.block_max_bytes=1600")
+    assert (load.bottleneck.is_tested, load.bottleneck.settings) == (True, ())
+    assert not limit_of(load).name
+
+
+def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_them(monkeypatch):
+    monkeypatch.setattr("chainsim.runs.relief.MAX_REQUESTS", 300)
+    load = load_of(9, *BLOCKS_OF_FIVE)
+    assert (load.bottleneck.is_tested, limit_of(load).name) == (False, "")
+    assert load.bottleneck.settings[0] == "consensus.block_max_txs"
+    path, value = re.search(r"--vary (\S+)=5,(\d+)$", load.bottleneck.description).groups()
+    assert load_of(9, *BLOCKS_OF_FIVE, f"{path}={value}").keeps_up
+
+
+def test_row_of_a_table_has_the_bottleneck_of_the_single_run():
+    row = measure(chainsim.load(NETWORK, [*BLOCKS_OF_FIVE, "--rate=9", "--duration=3s"]), ())
+    assert row.bottleneck == load_of(9, *BLOCKS_OF_FIVE).bottleneck
+    assert dict(cells(row))["bottleneck_is_tested"] is True
