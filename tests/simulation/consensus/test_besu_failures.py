@@ -141,7 +141,7 @@ def test_bottleneck_names_the_build_limit_if_it_cuts_blocks_short():
     simulation = build(load_text(BASE, overrides=(*HEAVY, "consensus.qbft.max_build_percent=10")))
     measured = Utilisation(simulation, SECOND, 7 * SECOND)
     simulation.world.run(7 * SECOND)
-    assert identify(measured).settings == ("consensus.qbft.max_build_percent",)
+    assert identify(measured).settings[0] == "consensus.qbft.max_build_percent"
 
 
 @pytest.mark.parametrize(("protocol", "warns"), [("besu", True), ("qbft", False)])

@@ -6,9 +6,8 @@ import pytest
 
 from chainsim.report.wording.outcome.remarks import full_windows, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
-from chainsim.runs.bottleneck import identify
+from chainsim.runs.bottleneck import by_trial
 from chainsim.runs.build import build
-from chainsim.runs.utilisation import Utilisation
 from scenarios.loader import load_text
 
 SECOND = 1_000_000
@@ -32,9 +31,8 @@ request_timeout = "6s"
 @pytest.mark.slow
 def test_request_window_is_the_bottleneck_despite_one_saturated_validator_downlink():
     simulation = build(load_text(SLOW_MEMBER, overrides=["validators[3].downlink=280kbit"]))
-    measured = Utilisation(simulation, SECOND, 21 * SECOND)
     result = simulation.run()
-    found = identify(measured)
+    found = by_trial(simulation.scenario, result.measures.tables.loads[0], None)
     assert (found.busiest.node, found.busiest.resource) == ("v3", "downlink")
     assert found.busiest.busy_ppm > 500_000
     assert found.settings[0] == "genesis.policies.request_window"

@@ -62,7 +62,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
         ),
         (
             ("genesis.policies.request_window=2",),
-            ("setting", "", "genesis.policies.request_window consensus.block_interval"),
+            ("setting", "", "genesis.policies.request_window"),
         ),
     ],
 )
@@ -79,14 +79,14 @@ def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blo
     settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
     settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
     row = measure(network((*settings, "network.latency.value=100ms", f"{RATE}=150/s")), ())
-    assert row.bottleneck.settings == ("consensus.request_timeout",)
+    assert row.bottleneck.settings[0] == "consensus.request_timeout"
 
 
-def test_full_blocks_and_one_slow_validator_outside_the_quorum_are_not_a_bottleneck() -> None:
+def test_busy_validator_of_a_network_that_keeps_up_is_only_an_untested_candidate() -> None:
     slow = 'faults=[{kind="slow",node="v3",at="0s",factor=500}]'
     row = measure(network((slow, f"{RATE}=40/s")), ())
     assert not row.is_growing
-    assert row.bottleneck.resource == "none"
+    assert (row.bottleneck.node, row.bottleneck.is_tested) == ("v3", False)
 
 
 def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
