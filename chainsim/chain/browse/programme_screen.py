@@ -43,7 +43,7 @@ def warning_sections(tokens: Sequence[Token]) -> list[Section]:
     rows: list[TableRow] = []
     for token in tokens:
         if shortfall := shortfall_text(token.backing, token.unit):
-            rows.append((f"{token.id} is only {shortfall}.",))
+            rows.append((f"{token.id} is {shortfall}.",))
         if refusal := refusal_text(token.refused_backing, token.unit):
             rows.append((f"For {token.id}, {refusal}.",))
         if token.is_halted:

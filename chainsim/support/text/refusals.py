@@ -66,6 +66,7 @@ REFUSALS: Final = {
 """The phrase for each code with which the ledger refuses a transaction."""
 AT_LIMIT: Final = {
     "programme": "the programme's cap would have been exceeded",
+    "stock": "the vault had too little stock left",
     "seats": "four validators must remain",
 }
 """The phrases for the limits that share their code with other refusals."""
@@ -78,6 +79,8 @@ def limit_in(detail: str) -> str:
     match detail and decode_refusal(detail):
         case details.Detail(details.ISSUANCE_CAP):
             return "programme"
+        case details.Detail(details.ONLY_IN_VAULT):
+            return "stock"
         case details.Detail(details.TOO_FEW_REMAIN):
             return "seats"
         case details.Detail(details.ABROAD | details.SHARE | details.INVESTORS | details.LOCKED):

@@ -165,6 +165,14 @@ def test_reports_give_each_shortfall_a_sentence_and_the_pages_the_last_share(tmp
     assert all("37.50 % backed" in page for page in pages(document, run))
 
 
+def test_a_redemption_above_the_stock_is_refused_for_lack_of_stock():
+    report = {"at": "10s", "attest": "100 tonnes TEA"}
+    too_large = redemption("20s", 200) | {"expect_code": "E_BACKING"}
+    summary = chainsim.run(market(sale("5s", 300), report, too_large)).summary
+    assert [act.limit for act in summary.highlights.all_acts if act.kind == "refusal"] == ["stock"]
+    assert [shortfall.redeemed for shortfall in summary.shortfalls] == [0]
+
+
 def test_a_confirmation_of_the_ledgers_figure_does_not_hide_a_refused_attestation(tmp_path):
     confirmation = {"at": "15s", "from": "board", "tx": "VAULT_REPORT", "body": {"series": "TEA"}}
     document = market(script=(attestation("10s", 400), confirmation))
