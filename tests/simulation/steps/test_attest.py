@@ -179,9 +179,11 @@ def test_the_last_of_several_reports_prevails_although_none_is_awaited():
     assert stock(net) == 0
 
 
-def test_a_report_without_an_order_follows_the_attestation_of_a_workload():
-    steps = [attest("11001ms", 400, wait=False)]
-    net = after("12s", with_vault(*steps, workload=[{"kind": "days"}, DAILY]))
+def test_a_report_without_an_order_follows_the_delayed_attestation_of_a_script():
+    body = {"series": "WHEAT", "bars": [{"serial": "LOT", "fine_units": 2000 * TONNE}]}
+    raw = {"at": "5s", "from": "vault", "tx": "VAULT_ATTEST", "body": body}
+    steps = [raw, attest("6s", 400, wait=False)]
+    net = after("40s", with_vault(steps=steps, faults=[VAULT_DOWN]))
     attestation, report = receipts(net, "VAULT_ATTEST", "VAULT_REPORT")[-2:]
     assert (report.type, report.height) > ("VAULT_REPORT", attestation.height)
 

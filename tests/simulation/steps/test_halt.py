@@ -51,6 +51,18 @@ def test_a_sale_after_a_delayed_resume_succeeds(absence, reference):
     assert outcomes(ran(market(steps=steps, faults=faults))) == ["OK"] * 3
 
 
+def test_a_trade_that_was_proposed_before_the_halt_is_accepted_after_a_delayed_resume():
+    delivery = {"source": "north/cash", "target": "ann/cash", "amount": "1m USD BOND"}
+    payment = {"source": "ann/cash", "target": "north/cash", "amount": "1m USD"}
+    trade = {"id": "t", "counterparty": "ann", "delivery": delivery, "payment": payment}
+    script = [
+        {"at": "2s", "from": "north", "tx": "DVP_PROPOSE", "body": trade | {"deadline": "1h"}},
+        {"at": "7s", "from": "ann", "tx": "DVP_ACCEPT", "body": {"id": "t"}},
+    ]
+    net = after("50s", market(steps=[HALT, RESUME, *script], faults=[REGULATOR_AWAY]))
+    assert codes(net, "DVP_ACCEPT") == ["E_HALTED", "OK"]
+
+
 def test_a_resume_of_another_authority_waits_for_a_delayed_halt():
     steps = [HALT | {"by": "regulator"}, RESUME | {"by": "cb"}, sale("50s", "north", "ann", 1)]
     assert outcomes(ran(market(steps=steps, faults=[REGULATOR_AWAY]))) == ["OK"] * 3
@@ -113,8 +125,10 @@ async def test_an_async_test_reports_a_shortfall_and_halts_the_token(network):
 
 
 def test_the_random_trades_that_overtake_a_halt_have_its_delay_as_their_cause():
-    workloads = [{"kind": "days"}, {"kind": "trades", "rate": "1/s", "stop": "8s"}]
-    fields = {"faults": [REGULATOR_AWAY], "expect": {"beside": "undisturbed"}}
-    summary = ran(market(steps=[HALT | {"by": "regulator"}], workload=workloads, **fields)).summary
+    workloads = [{"kind": "days"}, {"kind": "trades", "rate": "1/s", "stop": "15s"}]
+    fields = {"faults": [REGULATOR_AWAY | {"at": "9s"}], "expect": {"beside": "undisturbed"}}
+    # One trade settles at this very time, and that step names only its deal.
+    steps = [HALT | {"at": "10s", "by": "regulator"}]
+    summary = ran(market(steps=steps, workload=workloads, **fields)).summary
     assert [escape.order.type for escape in summary.money.escapes] == ["SERIES_HALT"]
     assert set(summary.changes.by_cause) == {"absent"}
