@@ -76,9 +76,12 @@ def base(protocol, *settings):
 def test_sweep_draws_the_same_faults_for_a_subclass(name, subclass):
     shipped, own, kinds = base(name), base(subclass), set()
     for seed in range(sized(40, 300)):
-        faults = drawn(own, "random", model_of(own), seed).faults
-        assert faults == drawn(shipped, "random", model_of(shipped), seed).faults
-        kinds.update(fault.kind for fault in faults)
+        for_own = drawn(own, "random", model_of(own), seed)
+        for_shipped = drawn(shipped, "random", model_of(shipped), seed)
+        # A subclass may compute its leaders itself, so it gets no list, and no attack on a list.
+        assert for_own.consensus.leaders is None
+        assert for_shipped.consensus.leaders or for_own.faults == for_shipped.faults
+        kinds.update(fault.kind for fault in for_own.faults)
     assert ({"outsider", "diverge"} <= kinds) == (name != "raft")
 
 
