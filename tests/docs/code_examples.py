@@ -32,8 +32,7 @@ from tests.unit.ledger.support import (
     with_party,
     with_policies,
 )
-from tests.unit.ledger.test_commodity import attest, bar, mint, redeem
-from tests.unit.ledger.test_rules_v11 import minted, report
+from tests.unit.ledger.vault import attest, bar, mint, minted, redeem, report
 
 PAY = {"source": "dealer-1/main", "target": "dealer-2/main"}
 

@@ -19,6 +19,7 @@ from consensus.qbft.replica import Replica as Qbft
 from consensus.types import Committee, Member
 from scenarios.market.committee import keyless_committee
 from scenarios.market.genesis import cheap_genesis
+from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 
 pytestmark = pytest.mark.slow
 
@@ -33,29 +34,12 @@ workload = [{ kind = "transfers", rate = "2/s", stop = "8s" }]
 """
 
 
-def backwards(committee, view, _last):
-    return committee.leaders[(-1 - view) % len(committee.leaders)]
-
-
 def one_ahead(committee, view, _last):
     return committee.primary(view + 1)
 
 
-def two_views_each(committee, view, _last):
-    return committee.primary(view // 2)
-
-
 def before_the_last(committee, view, last):
     return committee.ids[(max(committee.position(last), 0) - 1 - view) % committee.n]
-
-
-def variant(base, name, init=None, **fields):
-    """A subclass with these fields in its declaration. Runs import it from this module."""
-    members = {"__module__": __name__, "DECLARATION": replace(base.DECLARATION, **fields)}
-    if init:
-        members["__init__"] = init
-    globals()[name] = type(name, (base,), members)
-    return f"{__name__}:{name}"
 
 
 def leaders_through_crashes(c, crashes=2):

@@ -17,7 +17,7 @@ from consensus.pbft.replica import Replica
 from scenarios.errors import AdviceText
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.warning.few_leaders import few_leaders_advice
-from tests.simulation.consensus.test_leaders import backwards, two_views_each, variant
+from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.dashboard.support import label, live, screen, until

@@ -24,33 +24,9 @@ from tests.unit.ledger.support import (
     money,
     with_policies,
 )
+from tests.unit.ledger.vault import attest, attested, bar, mint, redeem
 
 FRIDAY = date(2021, 3, 5)
-
-
-def bar(serial: str, fine_units: int = 400_000, encumbered: bool = False) -> dict[str, Any]:
-    return {"serial": serial, "fine_units": fine_units, "encumbered": encumbered}
-
-
-def attest(desk: Desk, *bars: dict[str, Any], series: str = "gold", who: str = "vault") -> str:
-    return desk.do(who, "VAULT_ATTEST", series=series, bars=list(bars)).code
-
-
-def attested(desk: Desk | None = None) -> Desk:
-    desk = desk or Desk()
-    assert desk.send(*attest_vault(desk)[:2]).code == "OK"
-    desk.ok("sbp", "PRICE_FIX", date=AUCTION_DAY, metal="gold", price_e4=GOLD_E4)
-    return desk
-
-
-def mint(desk: Desk, amount: int, account: str = "exchange-a/main") -> str:
-    fields = {"series": "gold", "account": account, "amount": amount}
-    return desk.do("mof", "COMMODITY_MINT", "sbp", **fields).code
-
-
-def redeem(desk: Desk, amount: int, *cosigners: str) -> str:
-    fields = {"series": "gold", "account": "exchange-a/main", "amount": amount}
-    return desk.do("exchange-a", "COMMODITY_REDEEM", *cosigners, **fields).code
 
 
 def test_supply_never_exceeds_unencumbered_metal() -> None:

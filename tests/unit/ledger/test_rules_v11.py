@@ -2,29 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.transactions import Noop, VaultReport, body_of
-from nodes.ledger.values.receipts import Receipt
 from tests.unit.ledger import samples
 from tests.unit.ledger.support import GENESIS, PIB, Desk, money
-from tests.unit.ledger.test_commodity import attest, attested, bar, mint, redeem
-
-
-def minted(desk: Desk | None = None) -> Desk:
-    """A ledger with 500 ounces of tokens, and 800 in the vault."""
-    desk = attested(desk)
-    assert mint(desk, 500_000) == "OK"
-    return desk
-
-
-def report(desk: Desk, amount: int, redeemed: int = 0, **fields: Any) -> Receipt:
-    fields |= {"series": "gold", "amount": amount, "redeemed": redeemed}
-    return desk.do("vault", "VAULT_REPORT", **fields)
+from tests.unit.ledger.vault import attest, bar, mint, minted, redeem, report
 
 
 def stock(desk: Desk) -> tuple[int, int]:
