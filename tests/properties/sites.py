@@ -89,12 +89,12 @@ def site_market(
             _add_wheat(Stream(seed, "sites/wheat"), market)
     if seed % 5 == 3 and not has_verbs:
         _add_governance(Stream(seed, "sites/governance"), market)
-    if has_shortfalls:
-        _add_shortfalls(Stream(seed, "sites/shortfalls"), market)
     if has_addressed_steps:
         _address_steps(Stream(seed, "sites/addressed"), market)
     if has_leaders and protocol != "raft":
         _list_leaders(Stream(seed, "sites/leaders"), market)
+    if has_shortfalls:  # These come last, so that they leave the other draws as they are.
+        _add_shortfalls(Stream(seed, "sites/shortfalls"), market)
     return market
 
 

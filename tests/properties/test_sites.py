@@ -17,7 +17,7 @@ from tests.properties.sites import site_market
 
 pytestmark = pytest.mark.slow
 
-SEEDS = (160, 201, 166, 19, 3017, 2, 7, 20_200)
+SEEDS = (160, 201, 166, 19, 3017, 2, 7, 90, 20_200)
 """With ``STRANDED``, these markets meet every relation. The last one once had an unknown cause."""
 STRANDED = 235
 """A party of this market must move. Its stress test takes four times as long as that of seed 19."""
