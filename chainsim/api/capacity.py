@@ -46,6 +46,7 @@ def search(
     on_fallback: OnFallback = None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
+    Only the safety margin can take a rate below ``ends``.
     ``load`` builds the scenario for a seed (None: its own) and overrides. After ``limit_s``,
     the result has only the bounds so far. Raises ``Refused`` or ``SearchInterrupted``."""
     try:

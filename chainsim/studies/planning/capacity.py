@@ -5,12 +5,15 @@ served under overload; otherwise it bisects with short runs. Then it confirms th
 lowers it until that run passes. A run is lengthened while it is too short to tell. The search
 yields each run that it needs, so that its caller can run it anywhere and see the bounds so far.
 
-A bisected result at the edge of saturation is lowered by a margin of 2 %, and a rate by up to 10 %
-more. This is a precaution, and the result is no measured maximum.
+A bisected result at the edge of saturation is lowered by a margin of 2 %. Any rate also stays up to
+10 % below each failed rate whose backlog grew, even if that is below the range. This is a
+precaution, and the result is no measured maximum.
 
 A predicted rate is 97 % of the rate served, and is confirmed for at least 2,000 requests and eight
-latencies. If that fails, the search bisects below it. The lowest rate that failed may be 35 % above
-the result. A bisected result is confirmed in a load ten times as long as the scenario's.
+latencies. The lowest rate that failed may be 35 % above the result. If the prediction fails, the
+search steps down by 12 %. If a short load misses the limit even there, latency decides, and short
+loads bisect the rest of the range. A result without a prediction is confirmed in a load ten times
+as long as the scenario's.
 
 A predicted rate begins with the scenario's own load at the range's low end, which ends a hopeless
 search early. A probe of the high end follows, which has no checks and only chooses the next run.
@@ -28,11 +31,13 @@ from itertools import chain, takewhile
 from typing import Any, Final, TypeAlias, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck
 from chainsim.runs.joint_load import SteadyLoad, as_pure_load, steady_load
 from chainsim.runs.load_probe import rough_rate
 from chainsim.studies.planning.variation import (
+    TOLERANCE,
     Limit,
     Point,
     RunRow,
@@ -56,14 +61,22 @@ DEEP_OVERLOAD: Final = Decimal("1.3")
 MAX_OVERLOADS: Final = 4
 PREDICTED_MARGIN: Final = Decimal("0.03")
 """The usual error of a rate served under mild overload, which a candidate stays below it."""
-PREDICTED_TOLERANCE: Final = Decimal("0.05")
-"""The precision below a prediction that fails. Short runs can't tell closer rates apart."""
+SCREENING_TOLERANCE: Final = Decimal("0.05")
+"""The precision of a bisection with short loads, which can't tell closer rates apart."""
+STEP_DOWN: Final = MAX_EXCESS + TOLERANCE
+"""The step below a prediction that fails. It covers the largest margin, because the margin could
+discard any closer rate, and rates near saturation take the longest to confirm."""
+PREDICTED_TOLERANCE: Final = Decimal("0.15")
+"""The gap to a failed rate that needs no further confirming run: ``STEP_DOWN``, with rounding."""
 MEDIANS: Final = {
     **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
     **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
 }
 """The percentiles under whose limits a capacity is predicted, each with the median of the same
 requests. They don't grow with a run's length."""
+SCREENED: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
+"""A few slow requests decide the 99th percentile of a short load. So such a load only rules out a
+rate if this lower percentile misses the limit too."""
 
 T = TypeVar("T")
 Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
@@ -154,8 +167,8 @@ class CapacitySearch:
         predicted = None
         if self._is_predicted:
             if not (yield from self._is_hopeless(low)):
+                predicted = yield from self._candidate(search)
                 search.tolerance = PREDICTED_TOLERANCE
-                predicted = yield from self._narrow_by_overload(search)
                 best, edge, result = yield from self._confirmed(search, low)
         elif (yield from self._passes(low)):
             if (yield from self._passes(high)):
@@ -184,8 +197,8 @@ class CapacitySearch:
         if failed is None or load is None or load.keeps_up or not failed.past_faults:
             return
         if tested := (yield partial(bottleneck_by_trial, self._load(failed.row.point), load)):
-            row = msgspec.structs.replace(failed.row, bottleneck=tested)
-            self._trials[failed.value] = msgspec.structs.replace(failed, row=row)
+            row = replace(failed.row, bottleneck=tested)
+            self._trials[failed.value] = replace(failed, row=row)
 
     def _can_predict(self, value: str) -> bool:
         """Whether only the rate decides. A fault's effect can take minutes to show."""
@@ -205,13 +218,48 @@ class CapacitySearch:
         median_us = row.value(MEDIANS[self._limit.metric])
         if median_us is None or median_us <= self._limit.bound:
             # In a short load, one slow request is the 99th percentile. So a longer load decides.
-            return not (yield from self._passes(low))
+            return not (yield from self._screen(low))
         self._trials[low] = Trial(value=low, failure="limit", row=row, written_us=load.length_us)
         return True
 
+    def _candidate(self, search: Search) -> Steps[str | None]:
+        """Narrows ``search`` to the rate to confirm. Returns it if it includes a margin."""
+        candidate = yield from self._narrow_by_overload(search)
+        if candidate is not None:
+            if (yield from self._passes(candidate)):
+                search.reopen(candidate)
+                return candidate
+            search.record(candidate, False)
+        best, failed = search.answer
+        candidate = search.below(failed, STEP_DOWN)
+        if search.number(candidate) <= search.number(best):
+            return None
+        if (yield from self._screen(candidate)):
+            search.reopen(candidate)
+            return candidate
+        search.record(candidate, False)
+        search.tolerance = SCREENING_TOLERANCE
+        for value in search.open():
+            search.record(value, (yield from self._screen(value)))
+        return None
+
+    def _screen(self, value: str) -> Steps[bool]:
+        """Tries a rate in a short load. A pass counts only once a longer load has confirmed it."""
+        load = self._steady(value)
+        short = load.lasting(load.short_us)
+        row = yield partial(measure, short.scenario, (f"{self._path}={value}",), short)
+        failure = "" if self._limit.holds(row) else "limit"
+        lower = replace(self._limit, metric=SCREENED.get(self._limit.metric, self._limit.metric))
+        if _is_behind(row, load) or (failure and lower.holds(row)):
+            return (yield from self._passes(value))
+        self._trials[value] = Trial(
+            value=value, failure=failure, row=row, written_us=load.length_us
+        )
+        return not failure
+
     def _narrow_by_overload(self, search: Search) -> Steps[str | None]:
-        """Narrows ``search`` to just below the rate served under a mild overload, and returns that
-        candidate. None if latency or a collapse decides; the rest of the range is then bisected.
+        """Records mild overloads in ``search``, and returns a candidate just below the rate that
+        they served. None if latency or a collapse decides.
 
         Searching upwards would need long runs, because a short one passes even with a CPU that is
         100 % busy. Under overload, the growth of latency gives the rate at once.
@@ -245,7 +293,6 @@ class CapacitySearch:
             if carried == rate or search.number(candidate) <= search.number(best):
                 return None
             if rate <= DEEP_OVERLOAD * carried:
-                search.reopen(candidate)
                 return candidate
         if not is_bounded:
             search.record(highest, (yield from self._passes(highest)))
@@ -260,34 +307,49 @@ class CapacitySearch:
         """Confirms a capacity in long runs. Returns the highest passing value, the saturation
         point, and the value to report, with a safety margin. All three are ``low`` if ``low``
         fails."""
+        step = STEP_DOWN if self._is_predicted else TOLERANCE
         while True:
-            for value in chain(search.descend(low), search.open()):
+            for value in chain(search.descend(low, step), search.open()):
                 search.record(value, (yield from self._passes(value, confirm=True)))
             best, above = (self._trials[value] for value in search.answer)
-            if best.failure or not (above.failure and above.written_us and above.row.is_growing):
+            if best.failure or not best.written_us:
                 return best.value, best.value, best.value
-            # Near saturation, a network may run well for minutes and then fall behind. It only
-            # catches up if the rate is below its throughput with a backlog, which can be lower.
-            excess = yield from self._excess(above)
-            carried = search.below(above.value, excess) if excess else best.value
-            edge = min(best.value, carried, key=search.number)
-            safer = max(search.below(edge), low, key=search.number)
+            edge = yield from self._edge(search, best, above)
+            # Only a bisection to 2 % ends right below saturation.
+            is_close = bool(above.failure) and above.row.is_growing and not self._is_predicted
+            if edge == best.value and not is_close:
+                return best.value, best.value, best.value
+            safer = search.below(edge)
+            if search.number(edge) >= search.number(low):
+                safer = max(safer, low, key=search.number)
             if (yield from self._passes(safer, confirm=True)):
                 return best.value, edge, safer
             search.reopen(safer)
 
-    def _excess(self, trial: Trial) -> Steps[Decimal]:
-        """The unserved fraction of a trial's request rate; 0 if the setting isn't a rate."""
-        row = trial.row
-        load = steady_load(self._load(row.point), self._path)
-        if load is None or not load.varied_per_hour:
-            return Decimal(0)
-        if (row.load_us or 0) < load.long_us and not self._is_predicted:
-            longer = load.lasting(load.long_us)
-            row = yield partial(measure, longer.scenario, row.point, longer)
-        self._overload = row
-        growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
-        return min(MAX_EXCESS, Decimal(max(0, growth)) / load.varied_per_hour)
+    def _edge(self, search: Search, best: Trial, above: Trial) -> Steps[str]:
+        """The highest value, up to ``best``, that every overload so far leaves safe.
+
+        Near saturation, a network may run well for minutes and then fall behind. It only catches up
+        if the rate is below its throughput with a backlog, which can be lower.
+        """
+        edge = best.value
+        for trial in self._sorted(search):
+            row = trial.row
+            # A fault explains the growth in a load that ends soon after it.
+            if not (trial.failure and row.is_growing and (trial is above or trial.past_faults)):
+                continue
+            load = steady_load(self._load(row.point), self._path)
+            if load is None or not load.varied_per_hour:  # The setting isn't a rate.
+                break
+            if trial is above and (row.load_us or 0) < load.long_us and not self._is_predicted:
+                longer = load.lasting(load.long_us)
+                row = yield partial(measure, longer.scenario, row.point, longer)
+            growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
+            excess = min(MAX_EXCESS, Decimal(growth) / load.varied_per_hour)
+            carried = search.below(trial.value, excess)
+            if search.number(carried) < search.number(edge):
+                edge, self._overload = carried, row
+        return edge
 
     def _sorted(self, search: Search) -> list[Trial]:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
@@ -318,11 +380,10 @@ class CapacitySearch:
         if self._is_predicted:
             least_us = load.confirming_us
         while not failure and length_us < load.longest_us:
-            loads = [it for it in row.loads if it.workload in load.workloads]
-            if any(it.keeps_up is False for it in loads):
+            if _is_behind(row, load):
                 wanted_us = load.past_faults_us  # The backlog of a fault may still clear.
             else:
-                wanted_us = max([least_us, *(it.needs_us or 0 for it in loads)])
+                wanted_us = max(least_us, _needs_us(row, load))
             if wanted_us <= length_us:
                 break
             length_us = min(wanted_us, load.longest_us)
@@ -330,9 +391,8 @@ class CapacitySearch:
             row = yield partial(measure, longer.scenario, row.point, longer)
             if not (row.works if self._limit.is_cumulative else self._limit.holds(row)):
                 failure = "limit"
-        loads = [it for it in row.loads if it.workload in load.workloads]
-        is_behind = any(it.keeps_up is False for it in loads)
-        if not failure and (is_behind or any(it.needs_us for it in loads)):
+        is_behind = _is_behind(row, load)
+        if not failure and (is_behind or _needs_us(row, load)):
             failure = "backlog"
         return Trial(
             value=trial.value,
@@ -342,3 +402,14 @@ class CapacitySearch:
             past_faults=length_us >= load.past_faults_us,
             is_behind=is_behind,
         )
+
+
+def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
+    """Whether the network fell behind with any workload of ``load``."""
+    return any(each.keeps_up is False for each in row.loads if each.workload in load.workloads)
+
+
+def _needs_us(row: RunRow, load: SteadyLoad) -> int:
+    """A length of ``load`` that may give the verdict that ``row`` lacks; 0 if it has one."""
+    wanted_us = (each.needs_us or 0 for each in row.loads if each.workload in load.workloads)
+    return max(wanted_us, default=0)

@@ -407,10 +407,10 @@ class Search:
             self._runs += 1
             yield self._text(middle)
 
-    def descend(self, lowest: str) -> Iterator[str]:
+    def descend(self, lowest: str, step: Decimal = TOLERANCE) -> Iterator[str]:
         """Yields values to retest more strictly: the best so far, then lower ones in doubling steps
         down to ``lowest``, until one passes. ``open`` can then continue the bisection."""
-        floor, step, self._runs = self.number(lowest), self.tolerance, 0
+        floor, self._runs = self.number(lowest), 0
         while True:
             value = self._low
             yield self._text(value)

@@ -379,6 +379,66 @@ def test_search_bisects_if_an_overload_makes_the_network_collapse(model) -> None
     assert 85 <= int(found.passed.value.removesuffix("/s")) <= 100
 
 
+@pytest.mark.parametrize("limit", ["finality_p99 <= 1s", "finality_max <= 1s"])
+def test_margin_after_a_collapse_is_kept_even_below_the_range(model, limit: str) -> None:
+    model(lambda rate, seconds: rate - 50 if rate > 100 else 0)
+    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit))
+    found = finished(search, "97/s", "101/s")
+    assert (found.overloaded, found.passed.value, found.has_margin) == ("91/s", "89/s", True)
+
+
+def with_latency(
+    monkeypatch: pytest.MonkeyPatch, latency_us: Callable[[float], int]
+) -> list[tuple[float, int]]:
+    """Adds a latency that depends on the rate to the model. Returns the list that receives the
+    rate and the number of requests of each run."""
+    modelled, runs = searching.measure, []
+
+    def measured(scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
+        row, rate = modelled(scenario, point, load), load.requests_per_hour / 3600
+        runs.append((rate, round(rate * load.length_us / SECOND_US)))
+        wait_us = row.metrics["finality_p99"] + latency_us(rate)
+        metrics = dict.fromkeys(("finality_p50", "finality_p99", "finality_max"), wait_us)
+        return replace(row, metrics=metrics)
+
+    monkeypatch.setattr(searching, "measure", measured)
+    return runs
+
+
+def test_margin_is_kept_if_a_rate_above_the_lowest_failure_collapses(model, monkeypatch) -> None:
+    """From 100/s on, only the limit is missed. The network collapses at 104/s."""
+    model(lambda rate, seconds: rate - 50 if rate >= 104 else 0)
+    with_latency(monkeypatch, lambda rate: 2 * SECOND_US if 100 <= rate < 104 else 0)
+    search = CapacitySearch(partial(network, ()), RATE, parse_limit("finality_max <= 1s"))
+    found = finished(search, "50/s", "104/s")
+    assert not found.failed.row.is_growing
+    assert (found.overloaded, found.passed.value) == ("94/s", "92/s")
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize(("slow_from", "least"), [(90, 80), (60, 57), (15, 14)])
+def test_failed_prediction_needs_only_one_more_long_load(monkeypatch, slow_from, least) -> None:
+    runs = with_latency(monkeypatch, lambda rate: 2 * SECOND_US if rate >= slow_from else 0)
+    found = predicted_search("10/s", "400/s")
+    passed = float(found.passed.value.removesuffix("/s"))
+    assert least <= passed < slow_from
+    assert [rate for rate, requests in runs if requests >= 2000] == [115, 97, passed]
+
+
+@pytest.mark.parametrize(("limit", "is_long"), [("p99 < 1s", False), ("p99 < 3s", True)])
+def test_short_load_rules_out_the_lowest_rate_only_if_its_p95_misses_too(
+    monkeypatch: pytest.MonkeyPatch, template: RunRow, limit: str, is_long: bool
+) -> None:
+    def with_tail(scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
+        metrics = {"load_p50": 1, "load_p95": 2 * SECOND_US, "load_p99": 4 * SECOND_US}
+        return replace(template, point=point, load_us=load.length_us, metrics=metrics)
+
+    monkeypatch.setattr(searching, "measure", with_tail)
+    found = finished(CapacitySearch(partial(network, ()), RATE, parse_limit(limit)), "10/s", "90/s")
+    assert found.passed is None
+    assert found.failed.row.load_us == (200 if is_long else 50) * SECOND_US
+
+
 @pytest.mark.usefixtures("fluid")
 def test_search_with_a_fault_keeps_the_long_confirmation() -> None:
     calm = predicted_search("50/s", "400/s")
