@@ -53,6 +53,8 @@ LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 MAX_EXCESS: Final = Decimal("0.1")
 """The most that overload lowers a result. A larger loss of throughput is a collapse, such as a
 series of view changes, whose depth says nothing about lower rates."""
+COLLAPSE_LENGTHENING: Final = 5
+"""A rare burst can start a collapse, so after one a rate is confirmed this many times as long."""
 
 MILD_OVERLOAD: Final = Decimal("1.15")
 """The factor by which a run exceeds the estimated capacity, so that its latency grows clearly."""
@@ -351,6 +353,20 @@ class CapacitySearch:
                 edge, self._overload = carried, row
         return edge
 
+    def _may_collapse(self, load: SteadyLoad) -> bool:
+        """Whether a mild overload served less than the searched rate of ``load``, by more than the
+        margin covers. Once behind, such a network never catches up with that rate."""
+        rate = load.workloads[load.main].rate
+        for trial in self._trials.values():
+            if not (trial.failure and trial.row.is_growing and trial.past_faults):
+                continue
+            for outcome in trial.row.loads:
+                is_mild = outcome.offered_per_hour <= DEEP_OVERLOAD * rate
+                is_collapse = (outcome.served_per_hour or 0) < (1 - MAX_EXCESS) * rate
+                if outcome.workload == load.main and is_mild and is_collapse:
+                    return True
+        return False
+
     def _sorted(self, search: Search) -> list[Trial]:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
 
@@ -379,6 +395,8 @@ class CapacitySearch:
         least_us = load.long_us if confirm else load.short_us
         if self._is_predicted:
             least_us = load.confirming_us
+        if confirm and load.varied_per_hour and self._may_collapse(load):
+            least_us = max(least_us, COLLAPSE_LENGTHENING * load.confirming_us)
         while not failure and length_us < load.longest_us:
             if _is_behind(row, load):
                 wanted_us = load.past_faults_us  # The backlog of a fault may still clear.

@@ -387,6 +387,14 @@ def test_margin_after_a_collapse_is_kept_even_below_the_range(model, limit: str)
     assert (found.overloaded, found.passed.value, found.has_margin) == ("91/s", "89/s", True)
 
 
+def test_rate_is_confirmed_for_longer_once_the_network_has_collapsed(model) -> None:
+    """From 85/s on, the network collapses only after a minute and a half."""
+    model(lambda rate, seconds: rate - 50 if rate > (84 if seconds > 90 else 100) else 0)
+    found = predicted_search("10/s", "400/s")
+    assert 70 <= int(found.passed.value.removesuffix("/s")) <= 84
+    assert found.passed.row.load_us > 90 * SECOND_US
+
+
 def with_latency(
     monkeypatch: pytest.MonkeyPatch, latency_us: Callable[[float], int]
 ) -> list[tuple[float, int]]:
