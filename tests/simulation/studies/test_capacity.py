@@ -201,6 +201,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
 
         monkeypatch.setattr(searching, "measure", partial(modelled, growth))
         monkeypatch.setattr(searching, "rough_rate", rough_rate)
+        monkeypatch.setattr(searching, "bottleneck_by_trial", lambda scenario, load: None)
 
     return use
 
