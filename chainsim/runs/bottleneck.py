@@ -133,7 +133,8 @@ def _advice(candidates: Iterable[Candidate]) -> str:
 def _gain(relief: Relief) -> str:
     is_capped = 100 * relief.after_per_hour >= CAPPED_PERCENT * relief.offered_per_hour
     after = min(relief.after_per_hour, relief.offered_per_hour)
+    before = f"about {per_second(relief.before_per_hour)}" if relief.before_per_hour else "nothing"
     return (
         f"{relief.setting}={relief.value} serves {'at least' if is_capped else 'about'} "
-        f"{per_second(after)} instead of about {per_second(relief.before_per_hour)}"
+        f"{per_second(after)} instead of {before}"
     )
