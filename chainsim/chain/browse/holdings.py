@@ -18,7 +18,12 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.browse.holder_limits import limits_in, sellable_of, stored_history
 from chainsim.chain.browse.programme import custody_in
-from chainsim.chain.browse.reserves import recorded_backing, refused_backing, stored_statements
+from chainsim.chain.browse.reserves import (
+    overdrawn_quantity,
+    recorded_backing,
+    refused_backing,
+    stored_statements,
+)
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
 from chainsim.chain.browse.values import (
@@ -140,6 +145,9 @@ class Holdings:
             reserves = quantity(attestation.fine_units)
             backing = recorded_backing(state, name, quantity)
             asset = replace(asset, reserves=reserves, attested=attestation.date, backing=backing)
+            statements = stored_statements(source.database)
+            if excess := overdrawn_quantity(statements, name, attestation.redeemed or 0):
+                asset = replace(asset, overdrawn=quantity(excess))
         if state and state.get(kinds.HALTED, name) is not None:
             asset = replace(asset, is_halted=True)
         if state and (in_force := state.get(kinds.SERIES, name)):

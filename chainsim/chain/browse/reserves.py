@@ -45,6 +45,15 @@ def refused_backing(
     return backing_of(own[-1].stock, own[-1].refused_for, amount)
 
 
+def overdrawn_quantity(statements: Iterable[StockStatement], series: str, redeemed: int) -> int:
+    """By how much the total ``redeemed`` exceeds what the vault had by its last count. The
+    ledger's state shows only an empty vault then."""
+    own = [statement for statement in statements if statement.series == series]
+    if not own or own[-1].redeemed is None:
+        return 0
+    return max(0, redeemed - own[-1].redeemed - own[-1].stock)
+
+
 def shortfall_text(backing: Backing[Amount] | None, unit: str) -> str:
     """The share that is backed and the quantity that is missing; empty if nothing is."""
     if not (backing and backing.is_short):

@@ -231,10 +231,13 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     if asset.is_halted:
         yield "halted", "an authority has stopped its transfers, trades and issues"
     if asset.reserves is not None:
-        basis = f"attested on {asset.attested}, less later redemptions"
+        basis = f"last count, less later redemptions; recorded on {asset.attested}"
         yield "reserves", f"{money(source, asset.reserves)} ({basis})"
     series_unit = source.subjects.units.series.get(asset.id, "")
     yield "shortfall", shortfall_text(asset.backing, series_unit)
+    if asset.overdrawn:
+        excess = money(source, asset.overdrawn)
+        yield "overdrawn", f"the ledger allowed {excess} more to be redeemed than the vault had"
     yield "warning", refusal_text(asset.refused_backing, series_unit)
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
     is_metal = commodity_unit(terms["metal"], None) == OUNCES

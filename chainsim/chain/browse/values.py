@@ -283,8 +283,9 @@ class Asset(Shown, frozen=True, kw_only=True):
     supply: Amount
     holders: tuple[Holding, ...]
     reserves: Amount | None = None
-    """A commodity's unencumbered stock on the date ``attested``, less later redemptions."""
+    """A commodity's unencumbered stock by its vault's last count, less later redemptions."""
     attested: datetime.date | None = None
+    """The business date on which the ledger got the vault's last statement."""
     redeemed: bool | None = None
     """Whether debt has been repaid at maturity."""
     limits: tuple[HolderLimit[Amount], ...] = ()
@@ -295,6 +296,8 @@ class Asset(Shown, frozen=True, kw_only=True):
     """The same by the vault's last attestation, if the ledger refused that as too small."""
     is_halted: bool = False
     """Whether an authority has halted the series."""
+    overdrawn: Amount | None = None
+    """The quantity that was redeemed beyond the vault's last count, before its report arrived."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

@@ -48,15 +48,22 @@ class Shortfall(msgspec.Struct, frozen=True, kw_only=True):
     lowest: Backing[AssetTotal]
     """The backing when its share was lowest."""
     max_missing: int
-    """The largest quantity that was missing, in minor units like ``sold`` and ``redeemed``."""
+    """The largest quantity that was missing, with any that was ``overdrawn``. Like the other
+    quantities, it is in minor units."""
     from_us: int | None
-    """When the vault's statement was executed; None if that is unknown, like ``until_us``."""
+    """When the vault counted, its attestation was executed, or a mint exceeded the count; None if
+    that is unknown, like ``until_us``."""
     until_us: int | None = None
     is_over: bool = False
     """Whether the tokens were covered again before the run ended."""
     is_recorded: bool = False
-    """False if the ledger refused the vault's statements, and so kept the earlier stock."""
+    """False if the ledger refused the vault's statements or never got them, and so kept
+    the earlier stock."""
     sold: int = 0
     """The quantity that was delivered against payment during the period."""
     redeemed: int = 0
     """The quantity that holders took out of the vault during the period."""
+    overdrawn: int = 0
+    """The quantity that the ledger allowed to be redeemed beyond the vault's stock."""
+    is_undelivered: bool = False
+    """Whether the period rests on a count whose report never reached the ledger."""

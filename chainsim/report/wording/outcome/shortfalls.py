@@ -19,12 +19,18 @@ def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:
         return f"{spoken(minor, '', unit)} were" if minor else "none was"
 
     until = when(shortfall.until_us) if shortfall.is_over else "the end"
-    # The times are the ledger's. The stock may have been missing long before the vault said so.
+    # The stock may have been missing long before the vault counted.
     source = "the vault's reports" if shortfall.is_recorded else "a refused attestation"
+    if shortfall.is_undelivered:
+        source = "the vault's counts, of which the ledger never got the last"
     missing = spoken(shortfall.max_missing, series, unit)
     share = ppm_percent(shortfall.lowest.backed_ppm)
-    return (
+    clause = (
         f"according to {source}, up to {missing} were missing from {when(shortfall.from_us)} to "
         f"{until} ({share} backed at worst); meanwhile {were(shortfall.sold)} sold and "
         f"{were(shortfall.redeemed)} redeemed"
     )
+    if shortfall.overdrawn:
+        excess = spoken(shortfall.overdrawn, "", unit)
+        clause += f"; the ledger allowed {excess} more to be redeemed than the vault had"
+    return clause

@@ -2,11 +2,14 @@
 
 A vault states its stock in two ways. The ledger records a VAULT_REPORT of any size, but refuses a
 VAULT_ATTEST below the supply. That refusal still tells what the vault has, so it counts here.
+
+A report takes effect here when the vault counted, even if it reached the ledger late or never. So
+the business that overtook it belongs to the shortfall. An attestation counts as of its arrival.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
@@ -14,18 +17,21 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.checks.results import all_receipts, body_in
-from chainsim.results.history.request_log import RequestRow
+from chainsim.results.history.request_log import Position, RequestRow
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.reserves import Shortfall, backing_of
+from chainsim.results.values.spans import NEVER_US
 from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.outcomes.settled_deals import settled_deals
 from nodes.ledger.values import details
-from nodes.ledger.values.codes import E_BACKING, OK
+from nodes.ledger.values.codes import E_BACKING, E_LATE, OK
 from nodes.ledger.values.receipts import Receipt
+from scenarios.plan.order import body_of
 from scenarios.tables.expect_spec import ExpectReceipts
+from scenarios.verbs.spec import ANY_CODE
 
 STATEMENT_TYPES: Final = ("VAULT_ATTEST", "VAULT_REPORT")
 
@@ -37,6 +43,17 @@ class StockStatement(NamedTuple):
     stock: int
     refused_for: int | None = None
     """If the ledger refused the statement as too small: the quantity that was outstanding."""
+    redeemed: int | None = None
+    """The total that had been redeemed when the vault counted ``stock``; None if it is unstated."""
+
+
+class _Count(NamedTuple):
+    """A statement with the time at which the vault made it."""
+
+    statement: StockStatement
+    at_us: int
+    is_recorded: bool = False
+    is_undelivered: bool = False
 
 
 def statement_of(
@@ -44,8 +61,11 @@ def statement_of(
 ) -> StockStatement | None:
     """The statement in a receipt of the ``STATEMENT_TYPES``. A refusal for any other reason than
     the quantity has none, because its sender may not even be the series' vault."""
-    if isinstance(body, tx.VaultReport) and body.amount is None:
-        return None  # It only confirms the ledger's figure, and so takes back nothing.
+    if isinstance(body, tx.VaultReport):
+        # A report without an amount only confirms the ledger's figure, and so takes back nothing.
+        if body.amount is None or code != OK:
+            return None
+        return StockStatement(body.series, body.amount, redeemed=body.redeemed)
     if code == OK:
         return StockStatement(data["series"], int(data["fine_units"]))
     match body, decode_refusal(detail):
@@ -68,8 +88,8 @@ def _statement_at(block: Block, receipt: Receipt) -> StockStatement | None:
 
 
 def shortfalls_of(
-    chain: Iterable[Block],
-    rows: Iterable[RequestRow],
+    chain: Sequence[Block],
+    rows: Sequence[RequestRow],
     units: Mapping[str, str],
     expected: Sequence[ExpectReceipts],
 ) -> tuple[Shortfall, ...] | None:
@@ -78,19 +98,59 @@ def shortfalls_of(
     if not any(unit in COMMODITY_UNITS for unit in units.values()):
         return None
     row_at = {row.position: row for row in rows}
-    vaults = _Vaults(units)
+    vaults = _Vaults(units, _reported_counts(chain, rows, row_at))
     for block in chain:
         for receipt in all_receipts(block):
             row = row_at.get((receipt.height, receipt.index))
-            statement = _statement_at(block, receipt)
+            at_us = row.executed_us if row else None
+            vaults.take_counts(block.header.time_us if at_us is None else at_us)
+            statement = _statement_at(block, receipt) if receipt.type == "VAULT_ATTEST" else None
             if statement and (receipt.code == OK or _is_unexpected(row, expected)):
-                vaults.on_statement(statement, row.executed_us if row else None)
+                made_us = row.start_us if row else block.header.time_us
+                count = _Count(statement, made_us, is_recorded=receipt.code == OK)
+                vaults.on_attestation(count, at_us)
             elif vaults.stock and receipt.code == OK:
-                vaults.on_business(receipt, row.executed_us if row else None)
+                vaults.on_business(receipt, at_us)
+    vaults.take_counts(NEVER_US)
     if not vaults.stock:
         return None
     shortfalls = (*vaults.lasting.values(), *vaults.ended)
     return tuple(sorted(shortfalls, key=lambda shortfall: shortfall.lowest.backed_ppm))
+
+
+def _reported_counts(
+    chain: Iterable[Block], rows: Iterable[RequestRow], row_at: Mapping[Position | None, RequestRow]
+) -> Iterator[_Count]:
+    """The counts in the reports of a chain, and then those that were due and are in no block."""
+    keepers: dict[str, str] = {}
+    for block in chain:
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            # A count that a later one has overtaken is refused, but it was true in its time.
+            if receipt.type not in STATEMENT_TYPES or receipt.code not in (OK, E_LATE):
+                continue
+            body, row = body_in(request), row_at.get((receipt.height, receipt.index))
+            if isinstance(body, tx.VaultAttest | tx.VaultReport):
+                keepers[body.series] = request.sender
+            if isinstance(body, tx.VaultReport) and body.amount is not None:
+                at_us = _counted_us(body, row.start_us if row else block.header.time_us)
+                statement = StockStatement(body.series, body.amount, redeemed=body.redeemed)
+                yield _Count(statement, at_us, is_recorded=True)
+    for row in rows:
+        if row.position or row.is_superseded or not (row.plan and row.plan.type == "VAULT_REPORT"):
+            continue
+        body = body_of(row.plan)
+        if not isinstance(body, tx.VaultReport) or body.amount is None:
+            continue
+        if keepers.get(body.series) == row.client and row.plan.expect_code in ("", OK, ANY_CODE):
+            # The plan of an `attest` lacks the total, which the dispatcher fills in.
+            redeemed = None if row.plan.verb else body.redeemed
+            statement = StockStatement(body.series, body.amount, redeemed=redeemed)
+            yield _Count(statement, _counted_us(body, row.start_us), is_undelivered=True)
+
+
+def _counted_us(report: tx.VaultReport, due_us: int) -> int:
+    """A vault counts when its report is due, unless the report states an earlier time."""
+    return due_us if report.counted_us is None else min(report.counted_us, due_us)
 
 
 def _is_unexpected(row: RequestRow | None, expected: Sequence[ExpectReceipts]) -> bool:
@@ -112,19 +172,47 @@ def _is_unexpected(row: RequestRow | None, expected: Sequence[ExpectReceipts]) -
 class _Vaults:
     """Follows the stock and the supply of each commodity through the receipts of a chain."""
 
-    def __init__(self, units: Mapping[str, str]) -> None:
+    def __init__(self, units: Mapping[str, str], counts: Iterable[_Count]) -> None:
         self._units: Final = units
+        self._ahead: Final = defaultdict[str, deque[_Count]](deque)
+        """By series: the reported counts that have not taken effect yet, in order of time."""
+        for count in sorted(counts, key=lambda count: count.at_us):
+            self._ahead[count.statement.series].append(count)
+        self._counted_us: Final = Counter[str]()
+        """By series: the time of the last reported count that has taken effect."""
+        self._latest: Final[dict[str, _Count]] = {}
         self.stock: Final[dict[str, int]] = {}
+        """Negative if the ledger has let holders redeem more than the vault had."""
+        self._redeemed: Final = Counter[str]()
+        self._changed_us: Final = Counter[str]()
+        """By series: when its stock or supply last changed."""
         # A commodity is never given at genesis, and is minted only after a statement.
         self._supply: Final = Counter[str]()
         self.lasting: Final[dict[str, Shortfall]] = {}
         self.ended: Final[list[Shortfall]] = []
 
-    def on_statement(self, statement: StockStatement, at_us: int | None) -> None:
-        self.stock[statement.series] = statement.stock
-        self._review(statement.series, at_us)
-        if statement.refused_for is None and (shortfall := self.lasting.get(statement.series)):
-            self.lasting[statement.series] = replace(shortfall, is_recorded=True)
+    def take_counts(self, now_us: int) -> None:
+        """Apply the counts up to a time. Each also follows the redemptions that it includes."""
+        for series, counts in self._ahead.items():
+            while counts and counts[0].at_us <= now_us:
+                included = counts[0].statement.redeemed or 0
+                if included > self._redeemed[series] and now_us < NEVER_US:
+                    break
+                count = counts.popleft()
+                self._counted_us[series] = count.at_us
+                self._apply(count, max(count.at_us, self._changed_us[series]))
+
+    def on_attestation(self, count: _Count, at_us: int | None) -> None:
+        """Apply an attestation, unless the vault has counted again while it was under way."""
+        if count.at_us >= self._counted_us[count.statement.series]:
+            self._apply(count, at_us)
+
+    def _apply(self, count: _Count, at_us: int | None) -> None:
+        series, stock, _, redeemed = count.statement
+        if redeemed is not None:
+            stock -= self._redeemed[series] - redeemed
+        self._latest[series], self.stock[series] = count, stock
+        self._review(series, at_us)
 
     def on_business(self, receipt: Receipt, at_us: int | None) -> None:
         if any(posting.asset in self.lasting for posting in receipt.postings):
@@ -134,8 +222,8 @@ class _Vaults:
                 continue
             self._supply[series] += change
             if receipt.type == "COMMODITY_REDEEM":
-                # After a refused attestation, the ledger hands out more than the vault has.
-                self.stock[series] = max(0, self.stock[series] + change)
+                self.stock[series] += change
+                self._redeemed[series] -= change
             self._review(series, at_us)
 
     def _count_deals(self, receipt: Receipt) -> None:
@@ -151,14 +239,22 @@ class _Vaults:
     def _review(self, series: str, at_us: int | None) -> None:
         """Begin, deepen or end the shortfall of a series whose stock or supply has changed."""
         total = partial(AssetTotal, series, self._units[series])
-        backing = backing_of(self.stock[series], self._supply[series], total)
+        stock, supply, count = self.stock[series], self._supply[series], self._latest[series]
+        backing = backing_of(max(0, stock), supply, total)
+        self._changed_us[series] = at_us or self._changed_us[series]
         shortfall = self.lasting.pop(series, None)
-        if backing.is_short:
+        if stock < supply:
             shortfall = shortfall or Shortfall(lowest=backing, max_missing=0, from_us=at_us)
             self.lasting[series] = replace(
                 shortfall,
                 lowest=min(shortfall.lowest, backing, key=lambda each: each.backed_ppm),
-                max_missing=max(shortfall.max_missing, backing.missing.amount),
+                max_missing=max(shortfall.max_missing, supply - stock),
+                overdrawn=max(shortfall.overdrawn, -stock),
+                is_recorded=shortfall.is_recorded or count.is_recorded,
+                is_undelivered=shortfall.is_undelivered or count.is_undelivered,
             )
         elif shortfall:
-            self.ended.append(replace(shortfall, until_us=at_us, is_over=True))
+            is_undelivered = shortfall.is_undelivered or count.is_undelivered
+            self.ended.append(
+                replace(shortfall, until_us=at_us, is_over=True, is_undelivered=is_undelivered)
+            )

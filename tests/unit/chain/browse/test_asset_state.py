@@ -39,7 +39,7 @@ def chain(tmp_path_factory):
 def test_commodity_shows_its_attested_reserves_less_redemptions(chain):
     gold = chain.holders("GOLD")
     assert (gold.reserves.major, gold.attested) == (70, datetime.date(2027, 3, 1))
-    assert "attested on 2027-03-01" in repr(gold)
+    assert "recorded on 2027-03-01" in " ".join(repr(gold).split())
     assert "reserves" not in repr(chain.holders("WHEAT"))
 
 
