@@ -175,18 +175,23 @@ class Capacity(Variation):
         passed, failed = self.passed, self.failed
         if passed is not None:
             margin = "; includes a safety margin" if self.lowest.has_margin else ""
+            if served := self.lowest.collapses_to:
+                margin = f", but may never catch up once behind: an overload served about {served}"
             yield f"at {passed.value}", _evidence(passed) + margin
         if failed is not None:
             yield f"at {failed.value}", self._reason(failed)
         if not self.is_finished:
             yield "unconfirmed", "a value that has passed can still fail a longer run"
             return
-        if (row := self.lowest.overload) is not None and row.backlog is not None:
-            growth = f"the backlog grew by {per_second(row.backlog.growth_per_hour)}"
-            run = f"at {parse_setting(row.point[0]).value} for {long_duration(row.load_us or 0)}"
-            caution = f"as a precaution the search counts only rates up to {self.lowest.overloaded}"
+        if overloaded := self.lowest.overloaded:
+            measured = f"once behind, the network served about {overloaded}"
+            if (row := self.lowest.overload) is not None and row.backlog is not None:
+                run = f"{parse_setting(row.point[0]).value} for {long_duration(row.load_us or 0)}"
+                growth = per_second(row.backlog.growth_per_hour)
+                measured = f"at {run}, the backlog grew by {growth}"
+            caution = f"as a precaution the search counts only rates up to {overloaded}"
             why = "higher ones passed, but may not catch up once behind"
-            yield "overload", f"{run}, {growth}, so {caution}; {why}"
+            yield "overload", f"{measured}, so {caution}; {why}"
         if passed is not None or (failed is not None and failed.row.works):
             # In a network that stands still, full windows are only a consequence.
             bottleneck = self.lowest.bottleneck

@@ -14,10 +14,18 @@ from msgspec.structs import replace
 from chainsim.results.values.steady_load import Bottleneck, Relief, ServedLoad, Use, second_half
 from chainsim.runs.build import build
 from chainsim.runs.candidates import Candidate, candidates_of, described
-from chainsim.runs.relief import MAX_TRIES, MIN_GAIN, OnProgress, relieved, try_reliefs, written
+from chainsim.runs.relief import (
+    MAX_TRIES,
+    MIN_GAIN,
+    OnProgress,
+    probe_us,
+    relieved,
+    try_reliefs,
+    written,
+)
 from chainsim.runs.utilisation import Utilisation
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.support.text.quantities import per_second
+from chainsim.support.text.quantities import long_duration, per_second
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import for_shell
 
@@ -68,13 +76,16 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
     if not reliefs:
         return _untested(candidates, busiest)
     best = max(reliefs, key=lambda relief: relief.after_per_hour)
+    source = f"in a separate trial of {long_duration(probe_us(scenario))} with even arrivals"
     if best.gains(MIN_GAIN):
         limit = next(candidate for candidate in candidates if candidate.setting == best.setting)
-        return replace(_naming([limit], _gain(best), busiest), is_tested=True, relief=best)
+        sign = described(limit.use) if limit.use else limit.sign
+        text = f"{source}, {sign}; {_gain(best)}" if sign else f"{source}, {_gain(best)}"
+        return replace(_naming([limit], text, busiest), is_tested=True, relief=best)
     tried = [relief.setting for relief in reliefs]
     untried = [candidate for candidate in candidates if candidate.setting not in tried]
     text = f"{_signs(candidates, busiest)}; relieving {' or '.join(tried)} gained less than 10 %"
-    return replace(_naming([], text + _advice(untried), busiest), is_tested=True)
+    return replace(_naming([], f"{source}, {text}{_advice(untried)}", busiest), is_tested=True)
 
 
 def _find_by_repeating(

@@ -67,6 +67,11 @@ def written(setting: str, value: int) -> str:
     return str(show_ppm(value) if setting.endswith("loss") else value)
 
 
+def probe_us(scenario: Scenario) -> int:
+    """The length of a probe's overload."""
+    return max(PROBE_US, PROBE_BLOCKS * scenario.consensus.block_interval)
+
+
 def try_reliefs(
     scenario: Scenario, load: ServedLoad, progress: OnProgress
 ) -> tuple[Probed, list[Relief]] | None:
@@ -113,7 +118,7 @@ def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[Stea
     steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
     assert steady is not None
     since_us = load.behind_us[0] if load.behind_us else steady.start_us
-    stop_us = since_us + max(PROBE_US, PROBE_BLOCKS * scenario.consensus.block_interval)
+    stop_us = since_us + probe_us(scenario)
     faults = tuple(fault for fault in scenario.faults if (fault.at or 0) <= since_us)
     steady = replace(steady, scenario=replace(steady.scenario, faults=faults))
     return steady.lasting(stop_us - steady.start_us), since_us

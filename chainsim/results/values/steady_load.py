@@ -65,7 +65,7 @@ class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     """If ``is_tested``, the setting whose relief helped, if any did. Otherwise up to three
     candidates, the likeliest first, whose relief may change nothing."""
     description: str
-    """In words: the gain from the relief, or the measurements and a ``--vary`` to test them."""
+    """In words: the measurements, with the gain from the relief or a ``--vary`` to test them."""
     busiest: Use | None = None
     """The busiest CPU or link, whether or not it is the limit."""
     is_tested: bool = False

@@ -7,7 +7,8 @@ yields each run that it needs, so that its caller can run it anywhere and see th
 
 A bisected result at the edge of saturation is lowered by a margin of 2 %. Any rate also stays up to
 10 % below each failed rate whose backlog grew, even if that is below the range. This is a
-precaution, and the result is no measured maximum.
+precaution, and the result is no measured maximum. It also stays below the rate served at the lowest
+rate that failed, unless that was a collapse. A result above any overload's rate served says so.
 
 A predicted rate is 97 % of the rate served, and is confirmed for at least 2,000 requests and eight
 latencies. The lowest rate that failed may be 35 % above the result. If the prediction fails, the
@@ -51,8 +52,8 @@ from scenarios.tables.metrics import LOAD_PERCENTILES
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
 MAX_EXCESS: Final = Decimal("0.1")
-"""The most that overload lowers a result. A larger loss of throughput is a collapse, such as a
-series of view changes, whose depth says nothing about lower rates."""
+"""The most that a backlog's growth lowers a result. A larger loss of throughput may be a collapse,
+such as a series of view changes, whose depth says nothing about lower rates."""
 COLLAPSE_LENGTHENING: Final = 5
 """A rare burst can start a collapse, so after one a rate is confirmed this many times as long."""
 
@@ -113,9 +114,13 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     """Whether ``passed`` includes a safety margin below the saturation point."""
     overloaded: str | None = None
     """A cautious estimate of the throughput under overload: a failed rate minus the growth of its
-    backlog. It is set only if it is below a rate that passed, and then caps the result."""
+    backlog, or the rate served. It is set only if it is below a rate that passed, and then caps the
+    result."""
     overload: RunRow | None = None
-    """The run from which ``overloaded`` is estimated."""
+    """The run from whose backlog ``overloaded`` is estimated; None if it is a rate served."""
+    collapses_to: str | None = None
+    """The lowest rate that an overload served, if it is below ``passed``. No margin makes
+    ``passed`` safe then, because the network may never catch up with it."""
     is_finished: bool = True
     """If False, ``passed`` is only the best value so far, which a longer run may overrule."""
 
@@ -142,6 +147,7 @@ class CapacitySearch:
         self._trials: Final[dict[str, Trial]] = {}
         self._overload: RunRow | None = None
         self._is_predicted = False
+        self._tested: Trial | None = None
 
     def _load(self, point: Point) -> Scenario:
         scenario = self._load_as_written(point)
@@ -182,6 +188,7 @@ class CapacitySearch:
         trials, passed = self._sorted(search), self._trials[result]
         # Higher values may have passed a run, which a failure below them overrules.
         highest = search.number(best)
+        served = self._served_below(search, result, trials)
         return Capacity(
             seed=passed.row.seed,
             passed=None if passed.failure else passed,
@@ -190,6 +197,7 @@ class CapacitySearch:
             has_margin=result == predicted or search.number(result) < search.number(edge),
             overloaded=None if edge == best else edge,
             overload=None if edge == best else self._overload,
+            collapses_to=served if passed.written_us else None,
         )
 
     def _test_bottleneck(self, search: Search) -> Steps[None]:
@@ -198,9 +206,31 @@ class CapacitySearch:
         load = failed.row.load if failed else None
         if failed is None or load is None or load.keeps_up or not failed.past_faults:
             return
+        if failed is self._tested:
+            return
         if tested := (yield partial(bottleneck_by_trial, self._load(failed.row.point), load)):
-            row = replace(failed.row, bottleneck=tested)
-            self._trials[failed.value] = replace(failed, row=row)
+            failed = replace(failed, row=replace(failed.row, bottleneck=tested))
+        self._tested = self._trials[failed.value] = failed
+
+    def _served_below(self, search: Search, value: str, trials: list[Trial]) -> str | None:
+        """The lowest rate that the network served in the overloads of ``trials``, or in the test of
+        their bottleneck. None unless it is below ``value``, and the setting is a rate."""
+        load = steady_load(self._load((f"{self._path}={value}",)), self._path)
+        if load is None or not load.varied_per_hour:
+            return None
+        rates = [value]
+        for trial in (trial for trial in trials if trial.failure and trial.past_faults):
+            row, relief = trial.row, trial.row.bottleneck.relief
+            if not (row.load and row.load.workload == load.main):
+                continue
+            served = [relief.before_per_hour] if relief else []
+            may_be_behind = row.load.keeps_up is False or row.load.needs_us
+            if may_be_behind and row.load.served_per_hour is not None:
+                served.append(row.load.served_per_hour)
+            unit = search.number(trial.value) / row.load.offered_per_hour
+            rates += [search.text(unit * per_hour) for per_hour in served]
+        lowest = min(rates, key=search.number)
+        return None if lowest == value else lowest
 
     def _can_predict(self, value: str) -> bool:
         """Whether only the rate decides. A fault's effect can take minutes to show."""
@@ -351,6 +381,12 @@ class CapacitySearch:
             carried = search.below(trial.value, excess)
             if search.number(carried) < search.number(edge):
                 edge, self._overload = carried, row
+        # The nearest overload may have served even less. Only a collapse is too deep to follow.
+        yield from self._test_bottleneck(search)
+        failed = [trial for trial in self._sorted(search) if trial.failure]
+        served = self._served_below(search, edge, failed[:1])
+        if served and search.number(edge) <= DEEP_OVERLOAD * search.number(served):
+            edge, self._overload = served, None
         return edge
 
     def _may_collapse(self, load: SteadyLoad) -> bool:

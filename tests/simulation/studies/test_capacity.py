@@ -9,6 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
+from chainsim.results.values.steady_load import Bottleneck, Relief
 from chainsim.runs.joint_load import Backlog, SteadyLoad, steady_load
 from chainsim.studies.planning import capacity as searching
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
@@ -252,13 +253,37 @@ def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_m
 ) -> None:
     """Rates up to 210/s pass. The growth above them is mostly a change of level, so the estimate
     that it leads to lies far below rates that the same table shows to be carried."""
-    model(lambda rate, seconds: 30 if rate > 210 else 0)
+    model(lambda rate, seconds: 90 if rate > 210 else 0)
     found = chainsim.capacity(network(()), RATE, "150/s", "212/s", "finality_max <= 1h")
     assert (found.holds_up_to, found.fails_at) == ("187/s", "212/s")  # 212/s, less 10 % and 2 %
     assert max(it[RATE] for it in found.table.rows() if not it["failure"]) > "201/s"
     overload = dict(found.details)["overload"]
-    assert overload.startswith("at 212/s for 60 s, the backlog grew by 30/s, so as a precaution")
+    assert overload.startswith("at 212/s for 60 s, the backlog grew by 90/s, so as a precaution")
     assert "at most" not in overload
+    evidence = dict(found.details)["at 187/s"]
+    assert evidence.endswith("may never catch up once behind: an overload served about 122/s")
+    assert "margin" not in evidence
+
+
+@pytest.mark.parametrize("limit", ["finality_p99 <= 1s", "finality_max <= 1s"])
+@pytest.mark.parametrize(("in_trial", "served"), [(90, 85), (80, 80)])
+def test_result_is_below_the_rate_served_at_the_lowest_failure_and_in_its_trial(
+    model, monkeypatch, limit, in_trial, served
+) -> None:
+    """The network keeps up with 100/s, but loses more than a tenth of that once it is behind."""
+    model(lambda rate, seconds: rate - 85 if rate > 100 else 0)
+    rates = {"offered_per_hour": 1, "before_per_hour": in_trial * 3600, "after_per_hour": 1}
+    relief, trials = Relief(setting="cpu.sign", value="1ms", **rates), []
+
+    def by_trial(scenario: Scenario, load: object) -> Bottleneck:
+        trials.append(load)
+        return Bottleneck(resource="cpu", description="", is_tested=True, relief=relief)
+
+    monkeypatch.setattr(searching, "bottleneck_by_trial", by_trial)
+    found = chainsim.capacity(network(()), RATE, "40/s", "105/s", limit)
+    assert 0.95 * served < float(found.holds_up_to.removesuffix("/s")) < served
+    assert dict(found.details)[f"at {found.holds_up_to}"].endswith("includes a safety margin")
+    assert len(trials) == 1
 
 
 @pytest.mark.parametrize(

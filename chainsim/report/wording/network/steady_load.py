@@ -87,6 +87,8 @@ def load_text(
             lines.append(f"a longer load of {length} gave no verdict")
         else:
             lines.append(f"rate served and verdict come from a longer load of {length}")
+    if load.keeps_up is False and load.served_per_hour:
+        lines.append("the rate served is a rough estimate, not the network's capacity")
     return "\n".join(filter(None, lines))
 
 
