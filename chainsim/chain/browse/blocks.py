@@ -22,6 +22,8 @@ from consensus.messages import Batch
 from nodes.ledger.values.receipts import EPOCH_END
 
 _ENTERED: Final = "new-view-entered"
+_BLAMES_LEADER: Final = ("leader-out", "leader-abandoned", "term-lost")
+"""The kinds of reason whose node is a leader."""
 
 
 class BlockReader:
@@ -131,7 +133,9 @@ class BlockReader:
         return header.view > parent.view
 
     def _cause(self, header: HeaderRow) -> str:
-        """The recorded cause of the last outage between a block's parent and the block."""
+        """The recorded cause of the last outage between a block's parent and the block. On slow
+        links, validators may give up on a leader before its first block is executed. That outage
+        belongs to the next change, so one that blames a leader must blame a replaced one."""
         source, height = self._source, header.height
         start_us = source.executed_us(height - 1) if height - 1 in source.headers else 0
         # A new leader may begin with empty blocks, which carry their parent's time.
@@ -143,7 +147,23 @@ class BlockReader:
         if source.summary is None or start_us is None or end_us is None:
             return ""
         end_us = max(end_us, 0 if source.is_collected else self.proposed_us(height) or 0)
-        periods = source.summary.service.periods
-        during = [period for period in periods if period.from_us < end_us]
-        causes = [period.cause for period in during if period.cause and period.until_us > start_us]
-        return causes[-1] if causes else ""
+        replaced = self._replaced(header)
+        led_us = min(start_us, self.proposed_us(header.height - 1) or start_us)
+        for period in reversed(source.summary.service.periods):
+            since_us = start_us
+            if period.reason.kind in _BLAMES_LEADER and replaced:
+                if replaced.isdisjoint(period.reason.nodes):
+                    continue
+                since_us = led_us
+            if period.cause and period.from_us < end_us and period.until_us > since_us:
+                return period.cause
+        return ""
+
+    def _replaced(self, header: HeaderRow) -> set[str]:
+        """The known leaders from the view of a block's parent up to that of the block."""
+        protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
+        first = 0  # Rounds are numbered from 0 for each block, and views for each epoch.
+        if protocol and parent and not protocol.rounds:
+            first = parent.view if protocol.opaque or parent.epoch == header.epoch else 0
+        leaders = (self._leader(header._replace(view=view)) for view in range(first, header.view))
+        return set(filter(None, leaders))

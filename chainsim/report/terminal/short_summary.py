@@ -37,7 +37,7 @@ STEP_LINES: Final = 4
 MIN_FIGURE_LINES: Final = 5
 """The lines that they leave to the rows of figures in any case."""
 GIVES_WAY: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
-"""The rows that give way to losses on a full screen."""
+"""The rows that give way to losses and their causes on a full screen."""
 
 
 class Fitted(NamedTuple):
@@ -65,6 +65,10 @@ class ShortSummary:
             free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
         steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
         figures = self._fitted(overview.figures, free_lines - steps.height)
+        if any(row.topic is Topic.CAUSE for row in figures.left_out):
+            # Failed steps are effects, so all but the first give way to a cause.
+            steps = self._fitted(overview.steps, 1)
+            figures = self._fitted(overview.figures, free_lines - steps.height)
         self.left_out: Final = [*steps.left_out, *figures.left_out]
         """The rows that the summary only counts."""
         digest = "" if self._may_scroll else f"digest {summary.digest[:16]} {marks.dot} "
@@ -109,8 +113,8 @@ class ShortSummary:
         count = shown_rows(heights, max_lines)
         shown, left_out = rows[:count], rows[count:]
         figures = [row for row in shown if row.topic in GIVES_WAY]
-        if figures and any(row.topic is Topic.LOSS for row in left_out):
-            # A hidden loss misleads more than a hidden figure of the network, so that gives way.
+        if figures and any(row.topic in (Topic.LOSS, Topic.CAUSE) for row in left_out):
+            # A hidden loss or cause misleads more than a hidden figure of the network.
             others = [row for row in rows if row is not figures[-1]]
             return self._fitted([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
         if nouns := Counter(NOUNS[row.topic] for row in left_out):

@@ -57,6 +57,8 @@ class Delays:
             if row.plan and row.plan.lane:
                 self._new_accounts.setdefault(row.plan.lane.accounts[-1], row)
         self._origins: Final[dict[int | None, RequestRow]] = {}
+        self._results: Final = {(row.client, row.final_us): row for row in requests.planned}
+        """The steps by their client and the time of their result."""
         self._late_steps: Final = defaultdict[object, list[Pair]](list)
         """The late steps by their deal, and by the time of their block without faults."""
         for pair in pairs:
@@ -240,8 +242,14 @@ class Delays:
             path.add(row.step)
             released_us = row.offered_us or end_us
             own_us = (row.final_us or end_us) - released_us
-            if row.waited_for is not None and released_us - row.due_us > own_us:
+            if released_us - row.due_us <= own_us:
+                continue
+            if row.waited_for is not None:
                 row = self._requests.planned[row.waited_for]
+            else:
+                # The steps of a client that gets no answer are held until it has one. The trace
+                # names no step for that wait.
+                row = self._results.get((row.client, released_us), row)
         origin = self._origins.get(row.step, row)
         self._origins.update(dict.fromkeys(path, origin))
         return origin

@@ -199,6 +199,19 @@ class History:
         """The validator that was the leader just before ``at_us``."""
         return next((it for it in reversed(self.leads) if it.at_us < at_us), self.leads[0]).node
 
+    def abandoned(self, leader: NodeId) -> NodeId:
+        """The leader that validators between views have given up on. That is the one before
+        ``leader`` while they are still on their way into its view, and nobody has left that."""
+        epoch, height, view = self._place
+        change = self.view_changes.get(self._place)
+        if (
+            change
+            and change.primary == leader
+            and (epoch, height, view + 1) not in self.view_changes
+        ):
+            return change.before
+        return leader
+
     def change_of(self, record: Reached) -> ViewChange | None:
         """The view change that a record of requesting or entering a view belongs to, if any."""
         return self.view_changes.get(self._place_of(record))

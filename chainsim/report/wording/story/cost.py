@@ -59,6 +59,8 @@ def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanatio
         is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
         if group in told:  # The opening has the first clause.
             clauses, is_main = clauses[1:], False
+        elif any(group[0] in setbacks for setbacks in told):  # It has the cause, with the total.
+            is_main = False
         if clauses:
             yield Explanation("; ".join(clauses), is_main)
     rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
@@ -117,6 +119,31 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
     is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
     payer = setbacks[0].payers
     return _own(story, setbacks, payer.largest[0] if is_named and payer.count == 1 else "")
+
+
+def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
+    """Add to the ``total`` of a column the cause that its setbacks share, whatever their results.
+    If some happen anyway, it is the cause of the faults' part, with which ``total`` ends."""
+    setbacks = breaches(story, column)
+    if because := _shared_cause(story, setbacks):
+        return Phrase(total.topic, f"{total.text}, {because}", setbacks)
+    caused = [setback for setback in setbacks if setback.origin == "faults"]
+    if not story.money.has_offsets(column) and (because := _shared_cause(story, caused)):
+        return Phrase(total.topic, f"{total.text}: {because.removeprefix('because ')}", caused)
+    return total
+
+
+def _shared_cause(story: Story, setbacks: Sequence[Setback]) -> str:
+    """The clause on the known cause of all ``setbacks``; empty if they have none in common."""
+    causes = [each.cause for each in setbacks if each.cause and each.cause.kind != "unknown"]
+    if not causes or len(causes) < len(setbacks):
+        return ""
+    # One clause can name several absent parties, but only one step that was late.
+    if len({cause.family if cause.kind == "absent" else cause.root for cause in causes}) == 1:
+        return _because(story, setbacks)
+    if all(cause.kind == "outage" or (cause.outage and cause.kind != "absent") for cause in causes):
+        return because_of(Cause("outage"))
+    return ""
 
 
 def defaults(story: Story) -> Iterator[str]:
@@ -329,8 +356,15 @@ def _business(story: Story, group: Sequence[Setback]) -> str:
 def _because(story: Story, group: Sequence[Setback]) -> str:
     cause = joint(setback.cause for setback in group)
     is_absence = cause and cause.kind == "absent" and not (cause.censor or cause.outage)
-    is_unsold = group[0].result == "unsold"
-    if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
+    results = {setback.result for setback in group}
+    if (
+        cause
+        and is_absence
+        and "unsold" in results
+        and set(cause.parties) <= set(story.late_bidders)
+    ):
+        if len(results) > 1:  # The absence may have done the other harm directly.
+            return f"{because_of(cause)} and missed the auction"
         return f"because {listed(first_few(cause.parties))} missed the auction"
     return because_of(cause)
 

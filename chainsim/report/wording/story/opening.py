@@ -93,12 +93,16 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         failures = cost.breaches(story, "failed")
         phrase = Phrase("failed", cost.explained(story, failures), failures)
         if not phrase.text:
-            phrase = Phrase("failed", wording.failed_or_blocked(summary.money))
+            total = Phrase("failed", wording.failed_or_blocked(summary.money))
+            phrase = cost.with_shared_cause(story, "failed", total)
         add(phrase, [it for it in failures if not it.is_rightly_blocked])
     if "late" in found:
         late = cost.breaches(story, "late")
         phrase = Phrase("late", cost.explained(story, late), late)
-        add(phrase if phrase.text else Phrase("late", wording.late(summary.money)), late)
+        if not phrase.text:
+            total = Phrase("late", wording.late(summary.money))
+            phrase = cost.with_shared_cause(story, "late", total)
+        add(phrase, late)
     losses.sort(key=lambda loss: loss[:2])
     if summary.effective_faults:
         # The losses that happen anyway are the last ones.

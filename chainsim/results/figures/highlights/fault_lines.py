@@ -60,18 +60,26 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
 
 
 def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
-    """Yield a crash as it turned out: it ends early for nodes that a restart revives."""
+    """Yield a crash or loss of power as it turned out: it ends early for nodes that a restart
+    revives, even at the instant at which it began."""
     by_end: dict[int | None, list[str]] = {}
-    for node in line.nodes if line.kind == "crash" else ():
-        back_us = line.from_us
-        for stop in history.stops.get(node, ()):
+    for node in line.nodes if line.kind in ("crash", "power-loss") else ():
+        stops, down_us = history.stops.get(node, ()), line.from_us
+        if line.kind == "power-loss":
+            # It strikes at a later write, if at all: in the first stop that no other fault began.
+            others = (other for other in history.faults if other.index != line.index)
+            begun = {other.from_us for other in others if node in other.nodes}
+            own = (stop.from_us for stop in stops if stop.from_us not in begun)
+            down_us = next((at_us for at_us in own if at_us >= line.from_us), NEVER_US)
+        back_us = down_us
+        for stop in stops:
             if stop.from_us <= back_us < stop.until_us:
                 back_us = stop.until_us
         # A move to a standby site also brings a node back, but the fault goes on at the first.
-        is_revived = line.from_us < back_us < (line.until_us or NEVER_US) and any(
+        is_revived = back_us < (line.until_us or NEVER_US) and any(
             other.kind == "restart" and node in other.nodes
             for other in history.faults
-            if line.from_us <= other.from_us <= back_us
+            if down_us <= other.from_us <= back_us
         )
         by_end.setdefault(back_us if is_revived else line.until_us, []).append(node)
     if len(by_end) <= 1:
@@ -87,7 +95,8 @@ def revived_crashes(history: History) -> set[int]:
     return {
         line.index
         for line in history.faults
-        if line.until_us is None and all(part.until_us for part in until_restarts(line, history))
+        if line.until_us is None
+        and all(part.until_us is not None for part in until_restarts(line, history))
     }
 
 
@@ -122,7 +131,8 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     if issubclass(traits_of(line.kind), _OF_REQUESTS) or _has_after_effect(line, requests):
         return True
     history = requests.history
-    until_us = max(part.until_us or NEVER_US for part in until_restarts(line, history))
+    parts = until_restarts(line, history)
+    until_us = max(NEVER_US if part.until_us is None else part.until_us for part in parts)
     # A node may need longer to return than its fault lasts.
     stops = (stop for node in line.nodes for stop in history.stops.get(node, ()))
     still_down = [stop.until_us for stop in stops if stop.from_us <= until_us < stop.until_us]

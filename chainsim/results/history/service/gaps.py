@@ -216,7 +216,7 @@ class Gaps:
             state = self._blockages.out.get(leader, Inability.CUT_OFF).words
             reason = Reason("leader-out", (leader,), states=(state,))
         elif self._voting.is_changing:
-            reason = Reason("leader-abandoned", (leader,))
+            reason = Reason("leader-abandoned", (self._history.abandoned(leader),))
         else:
             return False
         self._replaced = self._replaced or reason
