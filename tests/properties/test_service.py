@@ -4,6 +4,7 @@ import pytest
 
 from tests.cases import sized
 from tests.properties.service import SECOND, downtime, fault_free, littles_law, quorum_loss
+from tests.properties.stops import KINDS, Case, measure, served_inside
 
 pytestmark = pytest.mark.slow
 
@@ -30,3 +31,17 @@ def test_fault_free_runs_below_capacity_are_fully_available():
 def test_open_requests_equal_throughput_times_mean_finality(seed):
     sampled, reported = littles_law(seed, count=80)
     assert reported == pytest.approx(sampled, rel=0.05)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_no_request_is_sent_and_completed_inside_one_stop(kind):
+    for seed in range(sized(3, 30)):
+        run = Case(seed, kind).run()
+        assert not [stop for stop in run.summary.service.outages() if served_inside(run, stop)]
+
+
+@pytest.mark.parametrize(("seed", "kind"), [(36, "censor"), (43, "slow-link"), (51, "slow-link")])
+def test_neither_a_request_nor_an_extra_payment_is_served_inside_a_stop(seed, kind):
+    counts = measure(Case(seed, kind))
+    assert counts["stops"]
+    assert not counts["wrong"]

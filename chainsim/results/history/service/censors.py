@@ -1,8 +1,9 @@
 """Tells which open requests Byzantine validators are keeping out of the ledger now.
 
-Up to f censors only cost a change of leader, which stops the service for all. More of them, or all
-that may lead, can keep a request out for good while they serve all others, so its wait says nothing
-about the service. Neither does the wait of a request whose own entry node is in trouble.
+A censor that leads keeps a request out until the validators begin to replace it. More than f
+censors, or all that may lead, can do so for good. They serve all others meanwhile, so that
+request's wait says nothing about the service. Neither does the wait of a request whose own entry
+node is in trouble.
 """
 
 from __future__ import annotations
@@ -89,14 +90,23 @@ class Censors:
         return censors
 
     def singles_out(self, client: NodeId, number: int) -> bool:
-        """Whether validators keep a request out for good, and let other business pass; or
+        """Whether validators keep a request out, and let other business pass; or
         whether its own entry node is in trouble."""
         via = self._requests.via.get((client, number))
         if via and self._availability.has_trouble_via(client, via):
             return True
         censors = self.of(client, number)
-        is_for_good = self._voting.can_keep_out(censors)
-        return is_for_good and not any(map(self._stops_all, censors.values()))
+        # A leader that is cut off or being replaced serves nobody, so everybody would wait.
+        leader, voting = self._log.history.leads[-1].node, self._voting
+        is_serving = leader in voting.working and not voting.is_changing
+        is_kept_out = (is_serving and leader in censors) or voting.can_keep_out(censors)
+        return is_kept_out and not any(map(self._stops_all, censors.values()))
+
+    def may_have_singled_out(self, client: NodeId, number: int) -> bool:
+        """Whether a request may have waited alone so far, whoever leads by now."""
+        censors = self.of(client, number)
+        is_selected = bool(censors) and not any(map(self._stops_all, censors.values()))
+        return is_selected or self.singles_out(client, number)
 
     def is_selective(self, index: int) -> bool:
         """Whether a fault censors some requests, and lets other business pass."""

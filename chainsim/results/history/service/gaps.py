@@ -62,8 +62,11 @@ class Gaps:
         self._timeout_us: Final = cluster.context.parameters.request_timeout_us
         self._needed_us: Final = cluster.bounds.needed_timeout_us(cluster.bounds.conditions((), 0))
         """The longest time between results in a healthy network without load or loss."""
-        self.served_us: Final = [0]
-        """The time of each result, and of each block with requests."""
+        self.served_us: Final = [-1]
+        """The time of each result, and of each block with requests, after one before the run."""
+        self._after_result_us = 0
+        """The earliest start of the next outage. The instant of a result belongs to no outage, or
+        else the outages before and after it would be told as one in which a client was served."""
         self._ended: Final[list[Period]] = []
         self._since_us = self._due_us = NEVER_US
         """The start of the current gap, and when its next block was due."""
@@ -101,6 +104,7 @@ class Gaps:
 
     def on_result(self, at_us: int) -> None:
         self._end(at_us)
+        self._after_result_us = at_us + 1
         self.served_us.append(at_us)
         self.update(at_us)
 
@@ -143,7 +147,8 @@ class Gaps:
         """Validators give up on a leader after a request has waited for a time-out, which is longer
         if they were stalled before. That request's client may have left since."""
         at_us = record.at_us
-        asked_us = self._cluster.requests.unordered_since(self._absences.censors.singles_out)
+        censors = self._absences.censors
+        asked_us = self._cluster.requests.unordered_since(censors.may_have_singled_out)
         if self._voting.is_changing and asked_us is not None:
             timeouts, served_us = self._cluster.validators[record.node].timeouts, self.served_us[-1]
             was_stalled = self._ended and self._ended[-1].until_us > served_us
@@ -233,7 +238,7 @@ class Gaps:
 
     def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
         """Splits the current gap at its first blockage, and where a new leader stalls."""
-        since_us, due_us = self._since_us, self._due_us
+        since_us, due_us = self._since_us, max(self._due_us, self._after_result_us)
         explained_us = 0 if blocked_us > due_us else self._needed_us - self._interval_us
         if until_us - due_us <= explained_us:
             return []

@@ -196,8 +196,8 @@ class ServiceTracker:
                 if covers and fault.kind in DEGRADING and not self.absences.are_some(fault.nodes):
                     if self.censors.is_selective(fault.index) or self._is_users(fault.index):
                         break  # it may have done no harm until this request was sent
-                    # The last result proves that the service worked until then.
-                    from_us = max(self._last_onset_us(stall), served_us[index - 1])
+                    # The last result proves that the service worked up to and at that instant.
+                    from_us = max(self._last_onset_us(stall), served_us[index - 1] + 1)
                     yield replace(stall, from_us=from_us, until_us=min(end_us, until_us))
                     break
 
