@@ -17,7 +17,7 @@ from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
-from chainsim.results.values.window import labelled
+from chainsim.results.values.window import bound_note, labelled
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected
@@ -185,7 +185,11 @@ def _figures(scene: Scene, width: int) -> list[Row]:
 
 def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
-    words = [labelled(figure, scene.service, scene.now_us) for figure in figures]
+    words = [
+        labelled(figure, scene.service, scene.now_us)
+        + bound_note(figure.name, scene.reading.faults)
+        for figure in figures
+    ]
     if figures and figures[0].name in MAIN_RATES:
         words = [f"{METRICS[figure.metric.repeats].label} {figure}" for figure in figures]
         words[0] = f"the largest has {words[0]}"

@@ -31,6 +31,7 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.measured import FORMATS
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.window import bound_note
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import long_duration, seconds
@@ -248,7 +249,10 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     for name, metric in METRICS.items():
         figures = [found.get(name) for found in measured]
         if metric.is_listed and not metric.per_asset and any(figures):
-            texts = tuple(ABSENT if it is None else str(it) for it in figures)
+            texts = tuple(
+                ABSENT if figure is None else f"{figure}{bound_note(name, summary.faults)}"
+                for figure, summary in zip(figures, summaries, strict=True)
+            )
             exact = [None if it is None or it.at_least else it.value for it in figures]
             yield ComparedRow(
                 "figures",

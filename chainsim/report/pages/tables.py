@@ -20,6 +20,7 @@ from chainsim.report.wording.summary.queues import queue_rows
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.market import Auction
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import ppm_percent
@@ -58,7 +59,7 @@ def figures(summary: RunSummary) -> list[Number]:
     """The recorded figures that lists include."""
     say = known(summary.protocol).say
     return [
-        _figure(say(it.metric.label), it)
+        _figure(say(it.metric.label) + bound_note(it.name, summary.faults), it)
         for it in summary.shown("is_listed")
         if it.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
     ]
@@ -86,6 +87,7 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
         label += f", within the opening hours ({hours.text})"
     if not day.is_complete:
         label += f", up to the run's end at {summary.clock.time(summary.service.length_us)}"
+    label += bound_note("uptime_ppm", summary.faults)
     return Number(label, ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
 
 

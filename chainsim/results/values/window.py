@@ -16,6 +16,7 @@ from datetime import date
 
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.clock import starts_of
+from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.service.periods import UP_STATES, Service
 from chainsim.support.text.quantities import long_duration, seconds
 from scenarios.calendar.opening_hours import OpeningHours
@@ -72,6 +73,17 @@ def stated_window(service: Service) -> str:
     length = long_duration(service.counted_us(0, service.lengthened_from_us or 0))
     hours = " of opening hours" if service.hours else ""
     return f"the scenario's {length}{hours} and any time lost later"
+
+
+def may_hide_stop(faults: Iterable[FaultLine]) -> bool:
+    """Whether a fault began that no request met, which makes the uptime an upper bound. Most stops
+    show only while a request waits, even under a fault that seems to have had no effect."""
+    return any(fault.began and fault.untested for fault in faults)
+
+
+def bound_note(name: str, faults: Iterable[FaultLine]) -> str:
+    """The words to append to the figure ``name`` if it is only an upper bound; else empty."""
+    return " (upper bound)" if name == "uptime_ppm" and may_hide_stop(faults) else ""
 
 
 def labelled(figure: Measured, service: Service, stopped_us: int) -> str:

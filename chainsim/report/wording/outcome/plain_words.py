@@ -6,7 +6,7 @@ from typing import Final
 
 from chainsim.report.wording.outcome import alarms
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import stated_window
+from chainsim.results.values.window import bound_note, stated_window
 from scenarios.faults import FAULTS
 from scenarios.tables.metrics import METRICS
 
@@ -36,9 +36,11 @@ IN_HOURS: Final = {
 
 def plain(summary: RunSummary, name: str) -> str:
     """The plain-language description of the figure ``name``, shown after its value."""
+    note = bound_note(name, summary.faults)
     if name == "uptime_ppm" and summary.service.lengthened_from_us:
-        return f"was the uptime in {stated_window(summary.service)}"
-    return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
+        return f"was the uptime in {stated_window(summary.service)}{note}"
+    in_hours = IN_HOURS.get(name) if summary.service.hours else None
+    return (in_hours or METRICS[name].plain) + note
 
 
 def longest_wait(summary: RunSummary) -> str:

@@ -21,6 +21,7 @@ from chainsim.results.values.highlights import Move
 from chainsim.results.values.service.periods import BRIEF_US, LONG_OUTAGE_US
 from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
+from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.prose import first_few, single_spaced, times
 from chainsim.support.text.quantities import long_duration, plural
@@ -159,7 +160,7 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     share = f"uptime {uptime or 'unknown'}"
     if service.hours and outages:
         share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
-    return Lane("service", share, down)
+    return Lane("service", share + bound_note("uptime_ppm", summary.faults), down)
 
 
 def _downtime(summary: RunSummary, recovery: Recovery) -> str:

@@ -66,7 +66,7 @@ from chainsim.results.values.money.totals import COLUMN_OF, Breach
 from chainsim.results.values.service.periods import spans_of
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.values.window import labelled
+from chainsim.results.values.window import bound_note, labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.holder_limits import excess
@@ -356,6 +356,7 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
         text = labelled(figure, summary.service, summary.virtual_time_us)
+        text += bound_note(figure.name, summary.faults)
         rows.setdefault(figure.metric.row, []).append(text)
     if summary.service.unknown_us:
         rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]

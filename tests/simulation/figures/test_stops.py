@@ -1,0 +1,69 @@
+"""A stop is time in which nobody could be served, and a fault that no request met can hide one."""
+
+import pytest
+
+from chainsim.report.comparison.differences import _figures
+from chainsim.report.pages.tables import figures, key_figures
+from chainsim.report.wording.summary.rows import figure_rows
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+pytestmark = pytest.mark.slow  # the report imports Bokeh, which the quick tests lack
+
+SECOND = 1_000_000
+CENSOR = 'kind = "byzantine", behaviour = "censor", clients = ["ash"], node = '
+
+
+def one_payment(*faults, protocol="pbft"):
+    """The summary of a run whose only request is sent at 20 s."""
+    text = f"""
+    schema = 6
+    name = "case"
+    duration = "2m"
+    validators = 4
+    consensus = {{ protocol = "{protocol}", signatures = "fast", request_timeout = "4s" }}
+    expect.safety = "ignore"
+    steps = [{{ at = "20s", pay = "1 EUR", from = "ash", to = "elm" }}]
+    faults = [{", ".join("{" + fault + "}" for fault in faults)}]
+    [genesis]
+    include = "none"
+    currencies = ["EUR"]
+    parties = [
+      {{ id = "ash", role = "bank", balance = ["9 EUR"] }},
+      {{ id = "elm", role = "bank" }},
+    ]
+    """
+    scenario = load_text(text, "case")
+    return summarise(scenario, build(scenario, memoise=True).run(), 0)
+
+
+def time_down_us(summary):
+    return sum(outage.length_us for outage in summary.service.outages())
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_censored_wait_is_a_stop_only_while_the_leader_is_replaced(protocol):
+    summary = one_payment(CENSOR + '"leader", at = "19s"', protocol=protocol)
+    assert summary.measured["longest_wait"].value > 2 * SECOND
+    assert time_down_us(summary) < SECOND
+
+
+@pytest.mark.parametrize("censor", ["v0", "v2"])
+def test_a_censor_does_not_hide_the_stop_of_a_leader_that_is_cut_off(censor):
+    summary = one_payment(CENSOR + f'"{censor}"', 'kind = "isolate", node = "v0", at = "19s"')
+    assert time_down_us(summary) > 4 * SECOND
+
+
+@pytest.mark.parametrize(("at", "is_bound"), [("15s", False), ("40s", True)])
+def test_uptime_is_an_upper_bound_only_beside_a_fault_that_no_request_met(at, is_bound):
+    summary = one_payment(
+        f'kind = "link", node = "all", latency = "50ms", at = "{at}", for = "20s"'
+    )
+    texts = (
+        figure_rows(summary)["service"],
+        key_figures(summary)[0].label,
+        " ".join(number.label for number in figures(summary)),
+        str([*_figures([summary, summary])]),
+    )
+    assert {"(upper bound)" in text for text in texts} == {is_bound}
