@@ -19,6 +19,7 @@ from chainsim.report.drawing.figure_files import literal, own_settings
 from chainsim.report.drawing.style import SERIES, time_unit
 from chainsim.report.replay.observed import read_summary, recorded_requests
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.faults import drawn_faults, drawn_span
 from chainsim.report.wording.outcome.plain_words import longest_wait
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.summary import RunSummary
@@ -123,10 +124,10 @@ def _over_time(axes: Any, runs: Sequence[Run]) -> int:
         axes.set_xlabel("seconds since the beginning")
     if len(runs) == 1:
         summary = runs[0].summary
-        for number, fault in enumerate(summary.effective_faults[:MAX_SHADED]):
-            until_us = span_us if fault.until_us is None else fault.until_us
+        for number, fault in enumerate(drawn_faults(summary)[:MAX_SHADED]):
+            from_us, until_us = drawn_span(fault, span_us)
             axes.axvspan(
-                fault.from_us / SECOND_US,
+                from_us / SECOND_US,
                 until_us / SECOND_US,
                 color=SERIES[(number + 1) % len(SERIES)],
                 alpha=0.15,

@@ -7,6 +7,7 @@ from typing import Any, Final
 from chainsim.report.drawing import style
 from chainsim.report.drawing.style import seconds
 from chainsim.report.replay.observed import Observed
+from chainsim.report.wording.network.faults import drawn_faults, drawn_span
 from chainsim.results.history.run_history import Lead
 from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
@@ -55,16 +56,16 @@ def _leader_label(lead: Lead, protocol: Declaration) -> str:
     return protocol.say(f"{role} {lead.view}{epoch}")
 
 
-def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
+def faults(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     """Hatches each fault over the affected nodes' lanes, or over all lanes if it is global."""
     boxes: list[Box] = []
-    for fault in observed.summary.effective_faults:
-        until = span_s if fault.until_us is None else seconds(fault.until_us)
+    for fault in drawn_faults(observed.summary):
+        left, right = map(seconds, drawn_span(fault, observed.summary.virtual_time_us))
         hit = sorted(lanes[node] for node in fault.nodes if node in lanes)
         spans = [(lane - 0.8, lane + 0.8) for lane in hit]
         if not hit or len(hit) >= len(observed.validators):
             spans = [(-1, lowest(lanes))]
-        boxes += [(fault.label, seconds(fault.from_us), until, *span) for span in spans]
+        boxes += [(fault.label, left, right, *span) for span in spans]
     boxes = style.longest(boxes)
     look = {"hatch_alpha": 0.16, "hatch_scale": 14, "line_color": style.RED, "line_alpha": 0.5}
     _draw(main, "faults", boxes, "fault", **style.FAULT, **look)
@@ -85,15 +86,17 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
     """Hatches each fault's period behind a chart, up to y = ``top``; returns the named faults."""
     names, end_us = observed.names, observed.summary.virtual_time_us
-    boxes = style.longest(
-        [
-            (names.fault(it), seconds(it.from_us), seconds(it.until_us or end_us), top, 0)
-            for it in observed.summary.effective_faults
-        ]
-    )
+    boxes: list[Box] = []
+    for fault in drawn_faults(observed.summary):
+        left, right = map(seconds, drawn_span(fault, end_us))
+        boxes.append((names.fault(fault), left, right, top, 0))
+    boxes = style.longest(boxes)
     if boxes:
-        source, look = style.table(COLUMNS, boxes), {"hatch_alpha": 0.12, "line_color": None}
-        drawn.quad(*COLUMNS[1:], source=source, **style.FAULT, **look, **options)
+        # The outline shows a fault that took only a moment.
+        look = {"hatch_alpha": 0.12, "line_color": style.RED, "line_alpha": 0.3}
+        drawn.quad(
+            *COLUMNS[1:], source=style.table(COLUMNS, boxes), **style.FAULT, **look, **options
+        )
     return boxes
 
 

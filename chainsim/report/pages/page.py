@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import gzip
 from base64 import b64encode
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import groupby
@@ -36,9 +36,12 @@ from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.alarms import holdings
 from chainsim.report.wording.outcome.plain_words import ASSUMED
 from chainsim.report.wording.settlements import money as money_wording
 from chainsim.report.wording.settlements.parties import party_tables
+from chainsim.report.wording.story.facts import Story
 from chainsim.report.wording.summary import money_tables, network_tables
 from chainsim.report.wording.summary.check_tables import check_table, expectation_table
 from chainsim.report.wording.summary.lanes import Lane, Timeline
@@ -125,6 +128,7 @@ def page(observed: Observed) -> str:
             tone=overview.story.outcome.tone,
             tones=TONES,
             overview=overview,
+            integrity=sentences(_integrity(summary, overview.story, observed.names)),
             lanes=_lanes(summary, overview.timeline),
             objectives=money_tables.objective_table(summary, overview.story.recovery),
             parties=list(party_tables(summary.money, observed.names)),
@@ -185,6 +189,15 @@ def page(observed: Observed) -> str:
             script=Markup(asset("explorer.js") + asset("page.js")),
         )
     )
+
+
+def _integrity(summary: RunSummary, story: Story, names: Names) -> Iterator[str]:
+    """Yield clauses on who provably cheated, and on whether the money is safe, unless the opening
+    or the account of a fork has them."""
+    if summary.culprits and not summary.fork:
+        yield f"signed messages prove that {names.of(summary.culprits)} cheated"
+    if summary.has_assets and not story.is_in_doubt:
+        yield holdings(summary)
 
 
 def _explorer(observed: Observed) -> dict[str, str]:

@@ -70,7 +70,7 @@ def diagram(observed: Observed) -> Diagram:
     shown = Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5)
     main = _empty(observed, lanes, shown)
     backdrop.primaries(main, observed, lanes, span_s)
-    backdrop.faults(main, observed, lanes, span_s)
+    backdrop.faults(main, observed, lanes)
     backdrop.outages(main, observed, lanes)
     types = _messages(main, observed, lanes)
     if observed.recording is not None and _signatures_only(observed):

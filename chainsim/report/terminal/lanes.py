@@ -36,17 +36,21 @@ MARKS: Final = {
 def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) -> Iterator[Text]:
     """The axis and the lanes."""
     indent = max(cell_len(lane.name) for lane in (timeline.service, *timeline.faults)) + 4
-    room = max(console.width - indent - MIN_CELLS - 2, MIN_CELLS)
+    # An axis that is wider than its strips would put their marks under the wrong times.
+    min_cells = max(MIN_CELLS, len(" ".join(timeline.short_ends)))
+    room = max(console.width - indent - min_cells - 2, MIN_CELLS)
     fixed = (timeline.service, *timeline.standbys)
     free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in fixed)
     count = shown_rows([len(_remark(lane, room)) for lane in timeline.faults], free_lines)
     lanes = timeline.lanes(count, room)
     remarks = [_remark(lane, room) for lane in lanes]
     longest = max(cell_len(line) for lines in remarks for line in lines)
-    cells = max(MIN_CELLS, console.width - indent - longest - 2)
+    cells = max(min_cells, console.width - indent - longest - 2)
 
-    end = timeline.end.rjust(cells - len(timeline.start) - 1)
-    yield Text(f"{'':{indent}}{timeline.start} {end}", "dim")
+    start, end = timeline.start, timeline.end
+    if len(f"{start} {end}") > cells:
+        start, end = timeline.short_ends
+    yield Text(f"{'':{indent}}{start}{end.rjust(cells - len(start))}", "dim")
     for lane, (first, *further) in zip(lanes, remarks, strict=True):
         line = Text.assemble((f"  {lane.name}", "dim"))
         line.pad_right(indent - line.cell_len)

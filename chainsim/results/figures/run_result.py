@@ -17,7 +17,7 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.changes import Changes
 from chainsim.results.values.fork import Fork, all_culprits
-from chainsim.results.values.highlights import Divergence, HeldBack, Unserved
+from chainsim.results.values.highlights import Divergence, HeldBack, UnplannedPayment, Unserved
 from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.money.market import LogDelays
 from chainsim.results.values.money.obligations import Obligations, ValueDate
@@ -91,6 +91,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The forgeries that nodes rejected, by reason; unset if they were not counted."""
     above_limits: tuple[HolderLimit[AssetTotal], ...] = ()
     """The limits on holders that are exceeded after the last block."""
+    unplanned: tuple[UnplannedPayment, ...] = ()
+    """The coupons and redemptions that fell due in the time that ``--fault`` added."""
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:

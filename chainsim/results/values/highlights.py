@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 from typing import Literal
 
 import msgspec
@@ -20,6 +21,15 @@ OrderFate = Literal["unsent", "lifted", "other"]
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
 apart from rows that also fail or are late without the faults."""
+
+
+class UnplannedPayment(msgspec.Struct, frozen=True, order=True):
+    """A coupon or redemption that fell due in the time that ``--fault`` added to a run."""
+
+    due_date: datetime.date
+    series: str
+    kind: str
+    """``coupon`` or ``redemption``."""
 
 
 class Tally(msgspec.Struct, frozen=True):
@@ -254,6 +264,9 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     shortfalls: tuple[Shortfall, ...] | msgspec.UnsetType = msgspec.UNSET
     """The periods in which a vault's stock didn't cover its tokens, the lowest share first. Unset
     if there is none, and up to release 0.17.0."""
+    unplanned: tuple[UnplannedPayment, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The payments that fell due after the plan's end in a lengthened run, the earliest first.
+    Unset if there is none, and up to release 0.17.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

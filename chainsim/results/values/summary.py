@@ -236,7 +236,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     exchanges, its part ``stranded_by_faults``, what new custodians have ``taken_over``, site
     switches (``moves``), ``unserved`` parties and ``divergences``. ``membership_votes`` has the
     changes that Byzantine validators opposed or had to sign, and ``shortfalls`` the periods in
-    which a vault's stock didn't cover its tokens.
+    which a vault's stock didn't cover its tokens. ``unplanned`` has the coupons and redemptions
+    that fell due in the time that ``--fault`` added.
     ``chainsim/results/values/highlights.py`` describes them all."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions and stores no blocks.
@@ -380,7 +381,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def effective_faults(self) -> list[FaultLine]:
-        """The faults that had an effect, as they were carried out; charts show only these."""
+        """The faults that had an effect, as they were carried out."""
         return [fault.as_carried_out() for fault in self.faults if not fault.no_effect]
 
     @property

@@ -65,7 +65,11 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
 def lengthening(service: Service) -> str:
     """The words with which a heading says that a run outlasted its scenario; else empty."""
     stated_us = service.lengthened_from_us
-    return f"lengthened from {long_duration(stated_us)}" if stated_us else ""
+    if not stated_us:
+        return ""
+    if long_duration(stated_us) == long_duration(service.length_us):  # Rounding hides the change.
+        return f"lengthened by {long_duration(service.length_us - stated_us)}"
+    return f"lengthened from {long_duration(stated_us)}"
 
 
 def stated_window(service: Service) -> str:

@@ -217,13 +217,27 @@ def test_uptime_names_the_open_hours_and_the_part_of_an_outage_within_them():
 
 
 @pytest.mark.slow
-def test_run_that_a_fault_lengthened_gives_its_downtime_and_no_share(tmp_path):
+def test_run_that_a_fault_lengthened_gives_its_uptime_and_the_time_that_counts(tmp_path):
     (path := tmp_path / "network.toml").write_text(NETWORK, "utf-8")
     fault = "crash node=v0,v1 at=10m for=10m"
     assert invoke("run", str(path), "--fault", fault, "--out", str(tmp_path / "runs"))[0] == 0
     (folder,) = (tmp_path / "runs").glob("network-*")
     text = brief(chainsim.open_run(folder).summary, encoding="ascii")
-    assert lanes(text)["service"][1] == "down for 10 min"
+    assert lanes(text)["service"][1] == "uptime 3.22 % of 10 min, down for 10 min"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("end", ["2027-07-12T23:59:59", "2027-07-13T20:00:00"])
+def test_axis_begins_and_ends_with_the_lanes(end):
+    settings = [f"duration={end}", "calendar.start=2027-07-12"]
+    crash = 'faults = [{ kind = "crash", node = "v0", at = "1s", until = "86398s" }]'
+    summary = chainsim.run(loader.load_text(NETWORK + crash, overrides=settings)).summary
+    for name in ("v0", "v" * 10, "v" * 18):  # A longer name leaves less room for the strips.
+        renamed = replace(summary, faults=(replace(summary.faults[0], nodes=(name,)),))
+        lines = brief(renamed, encoding="ascii").splitlines()
+        (place,) = (place for place, line in enumerate(lines) if line.startswith("  service "))
+        strip = re.search(r"[=X~.]{10,}", lines[place])
+        assert re.search(r"\S.*\S", lines[place - 1]).span() == strip.span()
 
 
 @pytest.mark.slow

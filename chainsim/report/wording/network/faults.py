@@ -58,12 +58,25 @@ def by_deed(
 ) -> dict[tuple[tuple[str, ...], str], list[FaultLine]]:
     """The periods of the faults that had an effect, by their ``targets`` and their phrase."""
     grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
-    planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
-    done = [line for fault in planned for line in as_done(fault)]
-    for line in sorted(done, key=lambda line: line.from_us):
+    for line in drawn_faults(summary):
         deed = deed_of(line, names, scenario) + line.at_standbys
         grouped.setdefault((targets(line), deed), []).append(line)
     return grouped
+
+
+def drawn_faults(summary: RunSummary) -> list[FaultLine]:
+    """The periods of the faults that had an effect, in the order of their times. Lanes and charts
+    all draw these, each over its ``drawn_span``, so that they agree."""
+    planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
+    done = [line for fault in planned for line in as_done(fault)]
+    return sorted(done, key=lambda line: line.from_us)
+
+
+def drawn_span(fault: FaultLine, end_us: int) -> tuple[int, int]:
+    """The start and the end of a fault on a time axis that ends at ``end_us``."""
+    if fault.kind in EVENTS:
+        return fault.from_us, fault.from_us
+    return fault.from_us, end_us if fault.until_us is None else fault.until_us
 
 
 def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:

@@ -180,6 +180,10 @@ def holdings(summary: RunSummary) -> str:
         return "whether holdings are correct could not be judged"
     if wrong:
         return "all holdings add up, though a rule for them was broken"
+    if summary.shortfalls:  # The checks see only the ledger, and not what backs its tokens.
+        return "the books add up, but a vault reported a shortfall"
+    if summary.money.escapes:
+        return "the books add up, but the faults let value escape an order"
     if summary.money.count("failed"):
         return "the books add up, but not everything that was due settled"
     if summary.changes and summary.changes.balance_count:

@@ -3,8 +3,6 @@
 A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
 that repeats has one lane, and so have like faults that begin and end together. The moves to standby
 sites have a lane of their own, because a run doesn't record which fault made a node move.
-
-The service's lane shows no uptime if ``--fault`` has lengthened the run.
 """
 
 from __future__ import annotations
@@ -12,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.report.wording.network.faults import EVENTS, by_deed
+from chainsim.report.wording.network.faults import EVENTS, by_deed, drawn_span
 from chainsim.report.wording.network.targets import Targets
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.story.opening import outage_length
 from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.highlights import Move
-from chainsim.results.values.service.periods import BRIEF_US, LONG_OUTAGE_US
+from chainsim.results.values.service.periods import BRIEF_US, LONG_OUTAGE_US, UP_STATES
 from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.results.values.window import bound_note
@@ -56,6 +54,8 @@ class Timeline(NamedTuple):
     faults: list[Lane]
     """The worst first."""
     standbys: list[Lane]
+    short_ends: tuple[str, str]
+    """``start`` and ``end`` for a narrow axis: in a run of several real days, only their days."""
 
     def lanes(self, count: int, room: int) -> list[Lane]:
         """The lanes from top to bottom. The ``count`` worst faults come in the order of their
@@ -90,7 +90,8 @@ def timeline_of(
         return None
     start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
     service = _service_lane(summary, recovery)
-    return Timeline(start, end, service, faults, list(_standby_lane(summary)))
+    short_ends = _day(summary, 0) or start, _day(summary, _end_us(summary)) or end
+    return Timeline(start, end, service, faults, list(_standby_lane(summary)), short_ends)
 
 
 def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
@@ -154,12 +155,11 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     service, outages = summary.service, interruptions(summary)
     down = _downtime(summary, recovery) if outages else ""
     uptime = summary.measured.get("uptime_ppm")
-    if uptime and service.lengthened_from_us:
-        # Uptime leaves out the added time in service, so it is no share of this strip.
-        return Lane("service", down or "no outage", "")
     share = f"uptime {uptime or 'unknown'}"
-    if service.hours and outages:
-        share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
+    # Uptime leaves out closed hours, and added time in service. It is then no share of the strip.
+    if (service.hours and outages) or (uptime and service.lengthened_from_us):
+        share += f" of {long_duration(service.window_us(*UP_STATES))}"
+        share += " open" if service.hours else ""
     return Lane("service", share + bound_note("uptime_ppm", summary.faults), down)
 
 
@@ -191,20 +191,23 @@ def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
 
 
 def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
-    if fault.kind in EVENTS:
-        return fault.from_us, fault.from_us
-    return fault.from_us, _end_us(summary) if fault.until_us is None else fault.until_us
+    return drawn_span(fault, _end_us(summary))
 
 
 def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
     clock = summary.clock
+    if since_us is not None and clock.date(since_us) == clock.date(at_us):
+        return clock.time(at_us)
+    return f"{_day(summary, at_us)} {clock.time(at_us)}".lstrip()
+
+
+def _day(summary: RunSummary, at_us: int) -> str:
+    """The day of a time in a run of several real days; empty in any other."""
+    clock = summary.clock
     local = clock.moment(at_us)
     is_one_day = clock.date(0) == clock.date(max(at_us, _end_us(summary)))
-    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
-    if local is None or is_one_day or is_same_day:
-        return clock.time(at_us)
-    return f"{local.day} {local:%b} {clock.time(at_us)}"
+    return "" if local is None or is_one_day else f"{local.day} {local:%b}"
 
 
 def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:

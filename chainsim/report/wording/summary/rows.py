@@ -27,6 +27,7 @@ This module and ``validator_rows`` make rows with these labels:
 - ``censored``: Whether the ledger accepted the censored requests in the end.
 - ``diverged``: Which validator miscalculated, and whether it noticed.
 - ``untested``: Which faults had no effect, or met no request.
+- ``not planned``: Which payments fell due in the time that ``--fault`` added.
 - ``set aside``: Which missed expectations don't count after a change such as ``--fault``.
 - ``warning``, ``note``: Any other concern or remark.
 """
@@ -143,6 +144,7 @@ def figures(
         yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
     # What a pass leaves out comes next, because no other part of the summary shows it.
     yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
+    yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
     yield from _untested(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
@@ -206,6 +208,12 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
             # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
             topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
             yield Row("load", text, topic, "warning" if is_behind else "")
+
+
+def _unplanned(summary: RunSummary) -> str:
+    payments = (summary.highlights or Highlights()).unplanned or ()
+    named = [f"the {due.kind} of {due.series} on {due.due_date}" for due in payments]
+    return f"{listed(first_few(named))} fell due in the added time" if named else ""
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:

@@ -119,6 +119,7 @@ def highlights_of(result: RunResult) -> Highlights:
         acts=acts_of(result, attackers),
         above_limits=result.above_limits or UNSET,
         shortfalls=result.shortfalls or UNSET,
+        unplanned=result.unplanned or UNSET,
         stranded_by_faults=_stranded_by_faults(result) or UNSET,
         leader_kept=history.views_with_same_leader or UNSET,
     )
