@@ -71,11 +71,12 @@ def _other_business(draw: Stream) -> list[Business]:
         {"redeem": "7 oz GOLD", "from": "bank"},
     ]
     cash = [{"issue": "8 USD", "to": "bank"}, {"redeem": "9 USD", "from": "bank"}]
+    reserves = [{"attest": "45 oz GOLD"}, {"halt": "GOLD"}, {"resume": "GOLD"}]
     firm = [{"onboard": "firm", "as": "exchange"}, {"license": "firm"} | stage]
     seats = [{"admit": candidate}, {"expel": draw.pick((candidate, candidate, "ministry"))}]
     limit = {"restrict": "LONG", "max_investors": 2}  # which Ida and Joe meet in any order
     return [
-        draw.pick((Business(gold, ("vault",)), Business(cash))),
+        Business(draw.pick((gold, cash)) + reserves, ("vault",)),
         Business([{"freeze": frozen}, {"unfreeze": frozen}, limit]),
         Business(firm, ("regulator", draw.pick(("registrar", "firm")))),
         Business([{"onboard": "saver", "by": "west"}, {"suspend": "idle"}], ("regulator", "west")),
