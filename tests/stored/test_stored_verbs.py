@@ -151,7 +151,7 @@ def test_released_faults_keep_their_nodes_their_rejected_votes_and_their_root_ca
         (HELD, "0.14.0"),
         (LIMITED, None),
         (OVERTAKEN, "0.15.0"),
-        (COUPONS, None),
+        (COUPONS, "0.17.0"),
     ],
 )
 def test_a_run_since_0_15_0_repeats_its_digest_under_the_release_that_it_ran_as(
