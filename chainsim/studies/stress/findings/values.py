@@ -54,7 +54,7 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the target is all validators together."""
 
 
-class Quorum(msgspec.Struct, frozen=True):
+class Quorum(msgspec.Struct, frozen=True, omit_defaults=True):
     """The numbers of validators that the ledger has, that it needs, and that an outage hits."""
 
     total: int
