@@ -15,14 +15,14 @@ SECOND = 1_000_000
 CENSOR = 'kind = "byzantine", behaviour = "censor", clients = ["ash"], node = '
 
 
-def one_payment(*faults, protocol="pbft"):
+def one_payment(*faults, protocol="pbft", duration="2m", timeout="4s"):
     """The summary of a run whose only request is sent at 20 s."""
     text = f"""
     schema = 6
     name = "case"
-    duration = "2m"
+    duration = "{duration}"
     validators = 4
-    consensus = {{ protocol = "{protocol}", signatures = "fast", request_timeout = "4s" }}
+    consensus = {{ protocol = "{protocol}", signatures = "fast", request_timeout = "{timeout}" }}
     expect.safety = "ignore"
     steps = [{{ at = "20s", pay = "1 EUR", from = "ash", to = "elm" }}]
     faults = [{", ".join("{" + fault + "}" for fault in faults)}]
@@ -53,6 +53,19 @@ def test_a_censored_wait_is_a_stop_only_while_the_leader_is_replaced(protocol):
 def test_a_censor_does_not_hide_the_stop_of_a_leader_that_is_cut_off(censor):
     summary = one_payment(CENSOR + f'"{censor}"', 'kind = "isolate", node = "v0", at = "19s"')
     assert time_down_us(summary) > 4 * SECOND
+
+
+def test_a_change_of_leader_in_which_no_request_waits_is_not_extended_over_the_fault():
+    links = 'kind = "link", node = ["v0", "v1", "v2", "v3"], latency = "40s"'
+    summary = one_payment(links + ', at = "10s", for = "1h"', duration="70m", timeout="2s")
+    served, idle = summary.service.outages()
+    assert served.until_us < idle.from_us
+    assert 20 * SECOND < idle.length_us < 120 * SECOND
+
+
+def test_a_stall_in_which_a_request_waits_in_vain_covers_its_fault():
+    fault = 'kind = "link", node = "all", loss = "95%", at = "10s", for = "5m"'
+    assert one_payment(fault, duration="20m").service.outages()[0].from_us == 10 * SECOND
 
 
 @pytest.mark.parametrize(("at", "is_bound"), [("15s", False), ("40s", True)])

@@ -11,7 +11,9 @@ the gap must be longer than any that the slowest link could explain.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter
+from operator import itemgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -67,6 +69,9 @@ class Gaps:
         self._after_result_us = 0
         """The earliest start of the next outage. The instant of a result belongs to no outage, or
         else the outages before and after it would be told as one in which a client was served."""
+        self._waits: Final[list[tuple[int, int]]] = []
+        """The sorted intervals in which a witness waited, apart from the current one."""
+        self._waits_since_us = NEVER_US
         self._ended: Final[list[Period]] = []
         self._since_us = self._due_us = NEVER_US
         """The start of the current gap, and when its next block was due."""
@@ -92,12 +97,20 @@ class Gaps:
             [*self._ended], self._outages(now_us, now_us if is_blocked else self._blocked_us)
         )
 
+    def has_witness(self, period: Period) -> bool:
+        """Whether a witness waited in ``period``. Validators may also change leaders while idle."""
+        index = bisect_right(self._waits, period.from_us, key=itemgetter(1))
+        since_us = self._waits[index][0] if index < len(self._waits) else self._waits_since_us
+        return since_us < period.until_us
+
     # Events
 
     def update(self, at_us: int) -> None:
         """Begin or end the gap, according to the work that waits now."""
         is_changing = self._voting.is_changing and not self._absences.censors.explain_view_change()
-        since_us = at_us if is_changing else self._absences.witnessed_us(at_us)
+        witnessed_us = self._absences.witnessed_us(at_us)
+        self._follow_witnesses(at_us, witnessed_us)
+        since_us = at_us if is_changing else witnessed_us
         if since_us == NEVER_US:
             self._end(at_us)
         self._begin(since_us)
@@ -179,6 +192,12 @@ class Gaps:
             self._returned_in_one_round = max(rounds.values()) >= quorum
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
+
+    def _follow_witnesses(self, at_us: int, witnessed_us: int) -> None:
+        if witnessed_us > at_us > self._waits_since_us:
+            self._waits.append((self._waits_since_us, at_us))
+        is_waiting = witnessed_us == at_us
+        self._waits_since_us = min(self._waits_since_us, at_us) if is_waiting else witnessed_us
 
     # The current gap
 

@@ -180,14 +180,17 @@ class ServiceTracker:
                 yield Period("stalled", opens_us, end_us, reason=reason)
 
     def _whole_stalls(self, stalls: Iterable[Period], until_us: int) -> Iterator[Period]:
-        """Extends each long stall over the fault that caused it, whether or not work waited.
+        """Extends each long stall over the fault that caused it, if a request waited in it.
 
         A stall shows only while a request waits, but an earlier request would have waited too.
         The cause is the last fault to begin before the stall, of those that had to end before
         anything was served. A short stall is left alone: a correct protocol may wait that long.
+        So is one without a request: that nothing was served after it then proves nothing.
         """
         served_us, long_us = self._gaps.served_us, self._cluster.bounds.shortest_us
-        for stall in (period for period in stalls if period.length_us > long_us):
+        for stall in stalls:
+            if stall.length_us <= long_us or not self._gaps.has_witness(stall):
+                continue
             index = bisect_right(served_us, stall.from_us)
             resumed_us = served_us[index] if index < len(served_us) else NEVER_US
             for fault in reversed(self._history.faults):
