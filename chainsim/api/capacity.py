@@ -217,6 +217,7 @@ class Capacity(Variation):
             is_clear = is_time and rounded_us(value) != rounded_us(self.limit.bound)
             text = seconds(value) if is_clear else shown(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
+            reason += row.bound_note(metric)
         return reason + (f" in {long_duration(row.load_us)} of load" if row.load_us else "")
 
     def _spread(self) -> str:

@@ -205,7 +205,12 @@ def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
 
 
 def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
-    return [str(median_figure(name, runs) or "-") for runs in groups]
+    cells = []
+    for runs in groups:
+        note = max(run.bound_note(name) for run in runs)  # One such seed may lower the median.
+        figure = median_figure(name, runs)
+        cells.append(f"{figure}{note}" if figure else "-")
+    return cells
 
 
 def _served(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:

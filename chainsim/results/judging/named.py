@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from chainsim.checks.base import CheckResult
 from chainsim.checks.suite import RANKS
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.judging.expectations.bounds import limit_line
+from chainsim.results.judging.expectations.bounds import limit_line, qualified
 from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
@@ -51,9 +51,10 @@ def unmet_limits(
 ) -> dict[ExpectMetric, ExpectationLine]:
     """The limits among ``names`` that the run misses, with their verdicts. Raises ``Refused``."""
     figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
+    faults = run.faults if isinstance(run, RunSummary) else run.measures.faults
     limits = [_valid_limit(text, scenario) for text in filter(is_limit, names)]
     lines = {limit: limit_line(limit, scenario, figures, run.money) for limit in limits}
-    return {limit: line for limit, line in lines.items() if not line.ok}
+    return {limit: qualified(line, limit, faults) for limit, line in lines.items() if not line.ok}
 
 
 def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckLine]) -> None:

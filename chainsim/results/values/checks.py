@@ -169,6 +169,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ``old-account``, ``left-behind``, ``unfinished`` and ``caveat``."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on outages that is met, if the run has faults and tested none of them."""
+    qualifier: str | msgspec.UnsetType = msgspec.UNSET
+    """The words that follow the figure in the text for people, if it is only an upper bound."""
 
     @property
     def warnings(self) -> list[Remark]:
@@ -194,7 +196,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
         if self.missed_keys is not msgspec.UNSET:
             got = self.got if self.missed_keys else "all met anyway"
             return Shown(f"your changes made {self.wanted} optional", got)
-        return self.readable or Shown(self.wanted, self.got)
+        shown = self.readable or Shown(self.wanted, self.got)
+        figure, comma, margin = shown.got.partition(", ")
+        return Shown(shown.wanted, f"{figure}{self.qualifier or ''}{comma}{margin}")
 
     @property
     def asked(self) -> bool:

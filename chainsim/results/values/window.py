@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
+from typing import Final
 
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.clock import starts_of
@@ -23,6 +24,8 @@ from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US
+
+UPPER_BOUND: Final = " (upper bound)"
 
 
 def has_real_days(scenario: Scenario) -> bool:
@@ -87,7 +90,7 @@ def may_hide_stop(faults: Iterable[FaultLine]) -> bool:
 
 def bound_note(name: str, faults: Iterable[FaultLine]) -> str:
     """The words to append to the figure ``name`` if it is only an upper bound; else empty."""
-    return " (upper bound)" if name == "uptime_ppm" and may_hide_stop(faults) else ""
+    return UPPER_BOUND if name == "uptime_ppm" and may_hide_stop(faults) else ""
 
 
 def labelled(figure: Measured, service: Service, stopped_us: int) -> str:

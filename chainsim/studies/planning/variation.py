@@ -28,6 +28,7 @@ from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
+from chainsim.results.values.window import UPPER_BOUND, may_hide_stop
 from chainsim.runs.bottleneck import by_trial, identify, with_bottlenecks
 from chainsim.runs.build import build
 from chainsim.runs.joint_load import SteadyLoad, steady_load
@@ -126,6 +127,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     check has no verdict, or that an expectation is missed without failing the run."""
     loads: tuple[ServedLoad, ...] = ()
     """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
+    may_hide_stop: bool = False
+    """Whether a fault began that no request met, which makes the uptime an upper bound."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -147,6 +150,10 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
         if name not in self.metrics:
             return None
         return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
+
+    def bound_note(self, name: str) -> str:
+        """The words to append to the figure ``name`` if it is only an upper bound; else empty."""
+        return UPPER_BOUND if name == "uptime_ppm" and self.may_hide_stop else ""
 
     def value(self, name: str, asset: str = "") -> int | None:
         """The value of ``figure``; None if it is unknown."""
@@ -331,6 +338,7 @@ class MeteredRun:
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
+            may_hide_stop=may_hide_stop(result.measures.faults),
             loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
         )
         # The verdict may come from a longer load, and the bottleneck must come from the same.

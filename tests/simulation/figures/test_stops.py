@@ -2,11 +2,14 @@
 
 import pytest
 
+from chainsim.cli.variation_table import _medians
 from chainsim.report.comparison.differences import _figures
 from chainsim.report.pages.tables import figures, key_figures
 from chainsim.report.wording.summary.rows import figure_rows
+from chainsim.results.judging.named import named_complaints
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
+from chainsim.studies.planning.variation import measure
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow  # the report imports Bokeh, which the quick tests lack
@@ -15,8 +18,8 @@ SECOND = 1_000_000
 CENSOR = 'kind = "byzantine", behaviour = "censor", clients = ["ash"], node = '
 
 
-def one_payment(*faults, protocol="pbft", duration="2m", timeout="4s"):
-    """The summary of a run whose only request is sent at 20 s."""
+def scenario_of(*faults, protocol="pbft", duration="2m", timeout="4s", limits=""):
+    """A scenario whose only request is sent at 20 s."""
     text = f"""
     schema = 6
     name = "case"
@@ -24,6 +27,7 @@ def one_payment(*faults, protocol="pbft", duration="2m", timeout="4s"):
     validators = 4
     consensus = {{ protocol = "{protocol}", signatures = "fast", request_timeout = "{timeout}" }}
     expect.safety = "ignore"
+    expect.metric = [{limits}]
     steps = [{{ at = "20s", pay = "1 EUR", from = "ash", to = "elm" }}]
     faults = [{", ".join("{" + fault + "}" for fault in faults)}]
     [genesis]
@@ -34,7 +38,11 @@ def one_payment(*faults, protocol="pbft", duration="2m", timeout="4s"):
       {{ id = "elm", role = "bank" }},
     ]
     """
-    scenario = load_text(text, "case")
+    return load_text(text, "case")
+
+
+def one_payment(*faults, **settings):
+    scenario = scenario_of(*faults, **settings)
     return summarise(scenario, build(scenario, memoise=True).run(), 0)
 
 
@@ -70,10 +78,14 @@ def test_a_stall_in_which_a_request_waits_in_vain_covers_its_fault():
 
 @pytest.mark.parametrize(("at", "is_bound"), [("15s", False), ("40s", True)])
 def test_uptime_is_an_upper_bound_only_beside_a_fault_that_no_request_met(at, is_bound):
-    summary = one_payment(
-        f'kind = "link", node = "all", latency = "50ms", at = "{at}", for = "20s"'
-    )
+    fault = f'kind = "link", node = "all", latency = "50ms", at = "{at}", for = "20s"'
+    summary = one_payment(fault, limits='"uptime_ppm < 500000"')
+    [limit] = (line for line in summary.expectations if line.name == "metric uptime_ppm")
+    assert limit.got == "1000000"
+    assert limit.shown.got.startswith("100 % (upper bound), which is") == is_bound
     texts = (
+        *named_complaints(summary, scenario_of(fault), ["uptime_ppm < 500000"]),
+        *_medians("uptime_ppm", [[measure(scenario_of(fault), ())]]),
         figure_rows(summary)["service"],
         key_figures(summary)[0].label,
         " ".join(number.label for number in figures(summary)),

@@ -1,8 +1,8 @@
 """Chooses the sentences with which the short summary opens: the worst concern, and then another
 kind of loss or else the service.
 
-It has at most two, unless the full text of violations and defaults is longer. They name no fault,
-because each fault has a lane in the timeline.
+It has at most two, unless the full text of violations and defaults is longer, or a shortfall would
+displace a stop of service. They name no fault, because each fault has a lane in the timeline.
 """
 
 from __future__ import annotations
@@ -69,7 +69,11 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
     full_text = [phrase for phrase in full_text if phrase.text]
     room = max(0, MAX_SENTENCES - len(full_text))
-    return full_text + [phrase for phrase in phrases if phrase.text][:room]
+    phrases = [phrase for phrase in phrases if phrase.text]
+    if story.recovery.outages and any(phrase.topic == "shortfall" for phrase in phrases[:room]):
+        # A shortfall says nothing about the network, so the stop is told whatever the room.
+        return full_text + [each for each in phrases if each.topic not in ("unserved", "money")]
+    return full_text + phrases[:room]
 
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:

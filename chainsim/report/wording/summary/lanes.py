@@ -105,7 +105,11 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
             when += " or until a site switch"
         if effects := _after_effects(summary, periods):
             is_alone = all(effect.why is Inability.ALONE for effect in effects)
-            when += "; then waited alone for a new leader" if is_alone else "; then stopped voting"
+            state = "waited alone for a new leader" if is_alone else "stopped voting"
+            affected = list(dict.fromkeys(effect.node for effect in effects))
+            if _nodes_of(periods).difference(affected):
+                state = f"{fit_names(affected, NAME_CELLS)} {state}"
+            when += f"; then {state}"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
@@ -148,6 +152,10 @@ def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Ex
             if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
                 effects.append(effect)
     return effects
+
+
+def _nodes_of(periods: Sequence[FaultLine]) -> set[str]:
+    return {node for period in periods for node in period.nodes}
 
 
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
@@ -233,8 +241,13 @@ def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> lis
     length_us = max(_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
     spans = [(*_span(summary, period), period.kind in ABSENCES) for period in periods]
-    for effect in _after_effects(summary, periods):
-        spans.append((effect.from_us, effect.until_us or length_us, True))
+    effects = _after_effects(summary, periods)
+    for effect in effects:
+        # A lane stands for all its nodes, so it shows only the time in which none of them voted.
+        current = [other for other in effects if other.covers(effect.from_us)]
+        if {other.node for other in current} == _nodes_of(periods):
+            back_us = min(other.until_us or length_us for other in current)
+            spans.append((effect.from_us, back_us, True))
     for from_us, until_us, is_absent in sorted(spans, key=lambda span: span[2]):
         last_us = min(max(from_us, until_us - 1), length_us - 1)
         for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from typing import Final
 
@@ -14,7 +14,8 @@ from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
-from chainsim.results.values.summary import ExpectationLine, Shown
+from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
+from chainsim.results.values.window import bound_note
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
@@ -83,6 +84,8 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         else:
             covered = of_figure(metric.name, scenario, facts)
         verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
+        if metric.name in _OF_SERVICE and facts.requests is not None:
+            verdict = qualified(verdict, metric, fault_lines(scenario, facts.requests))
         left_out = (
             harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
         )
@@ -110,6 +113,14 @@ def limit_line(
     ok, got, words = _compared(figure, metric.op, bound)
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+
+
+def qualified(
+    verdict: ExpectationLine, metric: ExpectMetric, faults: Iterable[FaultLine]
+) -> ExpectationLine:
+    """The verdict on a limit, with a note if its figure is only an upper bound."""
+    note = bound_note(metric.name, faults)
+    return replace(verdict, qualifier=note) if note else verdict
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
