@@ -19,6 +19,7 @@ EXCEPTIONS = {
     ("test_commands.py", "under 1/h"): "the slash of a rate is a parameter",
     ("test_first_screen.py", "(a transfer), because"): "two functions write its halves",
     ("test_brief_timeline.py", "receive Ask"): "Ask is the name of a message's class",
+    ("test_named_causes.py", "more cause"): "the noun of the folded rows is a parameter",
     ("test_statements.py", "b Byzantine"): "the footer joins a key and its label",
     ("test_statements.py", "lane of the primary"): "the template chooses the last word",
     ("test_step_roles.py", "Ann to Bob"): "it is the test's own travel data",

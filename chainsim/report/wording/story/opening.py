@@ -223,7 +223,8 @@ def _business(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
     money = summary.money
     is_complete = money.totals and money.count("on_time") == money.count("due")
     if is_complete and money.source == "plan" and not summary.transactions.open:
-        which = "all planned" if summary.highlights and summary.highlights.unplanned else "all"
+        has_unplanned = summary.highlights and summary.highlights.unplanned
+        subject = "all planned settlements" if has_unplanned else "all settlements"
         result = "on time" if money.details.had_deadlines else "completed"
-        return Phrase("money", f"{which} settlements were {result}")
+        return Phrase("money", f"{subject} were {result}")
     return Phrase("money", "no faults were injected" if is_calm and not summary.faults else "")
