@@ -200,6 +200,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         All code outside the protocols asks here, and never computes a leader itself."""
         return committee.leader_by(self.leader, view, last)
 
+    def turn_of(self, committee: Committee, view: View) -> NodeId:
+        """Whose turn ``view`` is, for a caller that knows no block. An opaque protocol's leader
+        follows only from its blocks, so its validators are assumed to rotate."""
+        return committee.primary(view) if self.opaque else self.leader_of(committee, view)
+
     def as_followed(self, committee: Committee) -> Committee:
         """``committee`` as replicas, clients and the judges of proofs must see it."""
         return committee.led_by(self.leader) if self.follows_leader else committee

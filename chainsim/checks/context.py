@@ -159,7 +159,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
             rounds=self.protocol.rounds,
             writes_votes=self.conduct.remembers_votes,
             via_leader=self.protocol.forwards_to_leader,
-            leader_of=self.protocol.leader_of,
+            leader_of=self.protocol.turn_of,
             entry_nodes=self.entry_nodes,
         )
 

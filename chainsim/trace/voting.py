@@ -51,7 +51,7 @@ class Voting:
     ) -> None:
         """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
         ``rounds`` that views restart at each height, and ``writes_votes`` that a vote needs a
-        write to the disk. ``leader_of`` is the protocol's ``Declaration.leader_of``."""
+        write to the disk. ``leader_of`` is the protocol's ``Declaration.turn_of``."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest

@@ -118,7 +118,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         """The first view from ``view`` on that the attacker leads; None if it has no turn within
         one rotation. The block before a distant view is unknown, so its proposer is left out."""
         for later in range(view, view + self.committee.n):
-            if self.protocol.leader_of(self.committee, later) == self.id:
+            if self.protocol.turn_of(self.committee, later) == self.id:
                 return later
         return None
 

@@ -217,7 +217,7 @@ class Participation(ClusterCheck):
         """Validators in a state transfer or an old view, each with its deadline to catch up."""
         members = {it: nodes[it] for it in self._members() if it in nodes and nodes[it].up}
         newest = max(((it.epoch, it.view) for it in members.values() if it.active), default=(0, 0))
-        primary = self.context.protocol.leader_of(self.cluster.connectivity.committee, newest[1])
+        primary = self.context.protocol.turn_of(self.cluster.connectivity.committee, newest[1])
         is_open = len(self._opened.get((*newest, primary), ())) < 2
         for node, status in members.items():
             is_old = is_open and (status.epoch, status.view, status.active) < (*newest, True)

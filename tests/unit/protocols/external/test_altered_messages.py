@@ -170,7 +170,7 @@ def test_ends_are_drawn_only_for_a_declared_range(has_range: bool) -> None:
     attacker: Any = SimpleNamespace(
         id="n1",
         peers=(),
-        committee=SimpleNamespace(ids=("n1",)),
+        next_turn=lambda view: view,
         options=Options(),
         draws=Stream(1, "plans"),
     )
