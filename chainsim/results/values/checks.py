@@ -169,8 +169,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ``old-account``, ``left-behind``, ``unfinished`` and ``caveat``."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on outages that is met, if the run has faults and tested none of them."""
-    qualifier: str | msgspec.UnsetType = msgspec.UNSET
-    """The words that follow the figure in the text for people, if it is only an upper bound."""
+    is_upper_bound: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for a limit on the uptime, if a fault that no request met may hide a stop."""
 
     @property
     def warnings(self) -> list[Remark]:
@@ -197,8 +197,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
             got = self.got if self.missed_keys else "all met anyway"
             return Shown(f"your changes made {self.wanted} optional", got)
         shown = self.readable or Shown(self.wanted, self.got)
-        figure, comma, margin = shown.got.partition(", ")
-        return Shown(shown.wanted, f"{figure}{self.qualifier or ''}{comma}{margin}")
+        if self.is_upper_bound:
+            return Shown(shown.wanted, f"an upper bound of {shown.got}")
+        return shown
 
     @property
     def asked(self) -> bool:

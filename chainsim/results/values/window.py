@@ -19,7 +19,7 @@ from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.clock import starts_of
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.service.periods import UP_STATES, Service
-from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.support.text.quantities import long_duration, long_rounded_us, seconds
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
@@ -70,7 +70,7 @@ def lengthening(service: Service) -> str:
     stated_us = service.lengthened_from_us
     if not stated_us:
         return ""
-    if long_duration(stated_us) == long_duration(service.length_us):  # Rounding hides the change.
+    if long_rounded_us(stated_us) == long_rounded_us(service.length_us):  # The change won't show.
         return f"lengthened by {long_duration(service.length_us - stated_us)}"
     return f"lengthened from {long_duration(stated_us)}"
 

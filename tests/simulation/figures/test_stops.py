@@ -82,7 +82,7 @@ def test_uptime_is_an_upper_bound_only_beside_a_fault_that_no_request_met(at, is
     summary = one_payment(fault, limits='"uptime_ppm < 500000"')
     [limit] = (line for line in summary.expectations if line.name == "metric uptime_ppm")
     assert limit.got == "1000000"
-    assert limit.shown.got.startswith("100 % (upper bound), which is") == is_bound
+    assert limit.shown.got.startswith("an upper bound of 100 %, which is") == is_bound
     texts = (
         *named_complaints(summary, scenario_of(fault), ["uptime_ppm < 500000"]),
         *_medians("uptime_ppm", [[measure(scenario_of(fault), ())]]),
@@ -91,4 +91,4 @@ def test_uptime_is_an_upper_bound_only_beside_a_fault_that_no_request_met(at, is
         " ".join(number.label for number in figures(summary)),
         str([*_figures([summary, summary])]),
     )
-    assert {"(upper bound)" in text for text in texts} == {is_bound}
+    assert {"upper bound" in text for text in texts} == {is_bound}

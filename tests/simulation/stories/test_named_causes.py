@@ -133,7 +133,7 @@ def test_the_opening_names_the_cause_that_different_failures_share():
 def test_a_failure_that_happens_anyway_is_not_given_the_cause_of_the_others():
     too_much = '{ at = 2027-07-07T15:00:00, pay = "9bn LKR", from = "coast", to = "hill" },'
     text = screen(MISSED_AUCTION.replace("# more steps", too_much))
-    assert "of it because of the faults: hill was absent and missed the auction." in text
+    assert "of it because of the faults (because hill was absent and missed the auction)." in text
     # The other cause takes the room of a figure of the network.
     assert "cause with or without the faults, 9.00 billion LKR failed" in text
     assert "more cause" not in text

@@ -80,7 +80,9 @@ def test_the_summary_tells_all_failures_in_an_asset():
     steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
     fault = '{ kind = "crash", node = "ann", at = "11h" }'
     result = run(*steps, fault=fault, settings=[*DAYS, BESIDE])
-    assert "only 5.00 USD of it because of the faults: ann was absent." in opening_of(result)
+    assert "only 5.00 USD of it because of the faults (because ann was absent)." in opening_of(
+        result
+    )
     [anyway] = causes(result)
     assert anyway.startswith("with or without the faults, 9,000.00 USD failed")
 

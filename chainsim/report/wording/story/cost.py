@@ -129,7 +129,7 @@ def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
         return Phrase(total.topic, f"{total.text}, {because}", setbacks)
     caused = [setback for setback in setbacks if setback.origin == "faults"]
     if not story.money.has_offsets(column) and (because := _shared_cause(story, caused)):
-        return Phrase(total.topic, f"{total.text}: {because.removeprefix('because ')}", caused)
+        return Phrase(total.topic, f"{total.text} ({because})", caused)
     return total
 
 

@@ -120,7 +120,7 @@ def qualified(
 ) -> ExpectationLine:
     """The verdict on a limit, with a note if its figure is only an upper bound."""
     note = bound_note(metric.name, faults)
-    return replace(verdict, qualifier=note) if note else verdict
+    return replace(verdict, is_upper_bound=True) if note else verdict
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
