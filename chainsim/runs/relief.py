@@ -46,7 +46,8 @@ OnProgress = Callable[[Progress], None] | None
 
 
 class Probed(NamedTuple):
-    """What one probe measured. Only a metered probe has candidates and a busiest resource."""
+    """The measurements of one probe, a short overload. The candidates for the bottleneck and the
+    busiest resource are set only if the probe also measured the use of resources."""
 
     served_per_hour: int
     candidates: Sequence[Candidate] = ()

@@ -86,8 +86,8 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     as_placeholder: str = ""
     """The placeholder for the value of ``as`` in the prompt's help, such as "ROLE"."""
     changes: Literal["", "limits", "trading", "stock"] = ""
-    """What it sets for the series that it names. Of the verbs that set the same, the last must
-    prevail, so they always keep their order."""
+    """The aspect of a series that the verb changes, if any. Verbs that change the same aspect of
+    one series always keep their order, so that the last one prevails."""
 
     @property
     def fields(self) -> tuple[str, ...]:

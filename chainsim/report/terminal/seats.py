@@ -93,8 +93,8 @@ def committee_view(
 def _leader_rows(
     scenario: Scenario, members: Sequence[Validator]
 ) -> Iterator[tuple[str, str, str]]:
-    """Who may lead under ``consensus.leaders``, and their groups if they are fewer than it takes to
-    halt the network otherwise."""
+    """The table's rows on ``consensus.leaders``: the validators that may lead and, if they are too
+    few to block a quorum, the groups that could still halt the network by holding all of them."""
     listed = listed_leaders(scenario)
     if not listed:
         return

@@ -58,7 +58,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     tone: Tone
     """``good``, ``warning`` or ``bad``, for the summary's three closing marks."""
     concerns: tuple[Concern, ...] = ()
-    """What needs attention: ``diverged``, ``escaped``, ``shortfall``, ``unpaid``, ``failed``,
+    """The run's concerns: ``diverged``, ``escaped``, ``shortfall``, ``unpaid``, ``failed``,
     ``late``, ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``,
     ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``,
     ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,

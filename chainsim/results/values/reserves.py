@@ -1,4 +1,4 @@
-"""How far a vault's stock covers a commodity's tokens, at one moment and during a run."""
+"""The backing of a commodity's tokens by its vault's stock, and the shortfalls of a run."""
 
 from __future__ import annotations
 

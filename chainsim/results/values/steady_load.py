@@ -55,8 +55,8 @@ class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     """The tested limit on throughput, or else the candidates that were measured in a period."""
 
     resource: Literal["cpu", "link", "downlink", "setting", "none"]
-    """What the first of ``settings`` governs: a node's ``cpu``, ``link`` or ``downlink``, or else
-    ``setting``. It is ``none`` if ``settings`` is empty."""
+    """The resource that the first of ``settings`` limits: a node's ``cpu``, ``link`` or
+    ``downlink``. It is ``setting`` for any other limit, and ``none`` if ``settings`` is empty."""
     node: NodeId = ""
     """The node with that CPU or link, or the client whose request window or pool is full."""
     work: str = ""

@@ -37,7 +37,7 @@ STATEMENT_TYPES: Final = ("VAULT_ATTEST", "VAULT_REPORT")
 
 
 class StockStatement(NamedTuple):
-    """What a vault told the ledger that it holds, in minor units."""
+    """A vault's statement of its stock of one series. Quantities are in minor units."""
 
     series: str
     stock: int
