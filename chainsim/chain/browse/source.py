@@ -57,6 +57,8 @@ class Present(NamedTuple):
     at_us: int
     clock: Clock
     fork: Fork | None
+    node_labels: Mapping[str, str]
+    """Node id -> the display name that the scenario gives the node, or an empty string."""
 
 
 class Source:
@@ -238,12 +240,19 @@ class Source:
         names |= {party.id: party.name for party in self._registered}
         # A validator's label is unsigned, so it may neither replace a name nor take another's.
         taken = {name_key(name) for name in names.values() if name}
-        for node in self.summary.nodes if self.summary else ():
-            key = name_key(node.name)
-            is_free = key not in taken and (key == node.id or key not in names)
-            if is_free and names.get(node.id) == "":
-                names[node.id] = node.name
+        for node, label in self._node_labels.items():
+            key = name_key(label)
+            is_free = key not in taken and (key == node or key not in names)
+            if is_free and names.get(node) == "":
+                names[node] = label
         return names
+
+    @property
+    def _node_labels(self) -> Mapping[str, str]:
+        """Node id -> its display name, which only the scenario of a run knows."""
+        if self.summary:
+            return {node.id: node.name for node in self.summary.nodes}
+        return self.present.node_labels if self.present else {}
 
     @cached_property
     def roles(self) -> dict[str, str]:

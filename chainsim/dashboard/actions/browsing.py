@@ -22,7 +22,8 @@ def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
     """The page that the words after ``show`` name. ``--all`` lifts the limit on its lists.
     Raises ``Refused`` with the nearest names."""
     name = " ".join(unquoted(word) for word in typed if word != "--all")
-    present = Present(run.now_us, run.model.info.clock, fork)
+    info = run.model.info
+    present = Present(run.now_us, info.clock, fork, {node.id: node.name for node in info.nodes})
     try:
         # The pages read a database. It is written only now, so that a frame costs nothing more.
         with TemporaryDirectory(prefix="chainsim-") as scratch:

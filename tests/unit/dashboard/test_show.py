@@ -68,3 +68,25 @@ def test_showing_during_a_run_leaves_its_digest_unchanged(what: str) -> None:
         shown(app, what)
     assert finish(app.run).digest == baseline().digest
     assert "As of" in shown(app, "blocks")
+
+
+NAMED_VALIDATOR = """
+schema = 6
+name = "market"
+duration = "60s"
+validators = [{ id = "cb" }, { id = "xa", name = "Gulf Exchange" }, { id = "a" }, { id = "b" }]
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "cb", role = "central-bank" },
+  { id = "xa", role = "exchange", balance = ["731.46 USD"] },
+]
+"""
+
+
+def test_party_is_opened_by_the_name_that_only_its_validator_has() -> None:
+    app = App(live(load_text(NAMED_VALIDATOR)), 1_000)
+    assert "731.46" in shown(app, "Gulf Exchange")
+    assert "Gulf Exchange" in shown(app, "parties")
