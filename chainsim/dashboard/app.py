@@ -21,7 +21,7 @@ from chainsim.dashboard.model.prompt import PASTE, Prompt
 from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
 from chainsim.dashboard.playback import breakpoints
-from scenarios.syntax.typed_line import split_line
+from scenarios.syntax.typed_line import split_line, unquoted
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
@@ -167,6 +167,8 @@ class App(Controls):
         elif command_syntax.command_named(typed[0]) == "show":
             self.show(typed[1:])
             self._commands.append(first)
+        elif WORDS_FOR_KEYS.get(typed[0].lower()) == "w":
+            self.write_as(" ".join(map(unquoted, typed[1:])))
         elif first:
             was_over = self.run.over
             self.say(commands.execute(self.run, first, self.scene().primary))

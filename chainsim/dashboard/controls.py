@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Final
@@ -12,6 +13,7 @@ from chainsim.dashboard.drawing.display import Display
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.scene import Statement
 from chainsim.support.exit_codes import Refused
+from scenarios.support.shell import quote_path
 
 
 class Controls(Display):
@@ -81,4 +83,17 @@ class Controls(Display):
         except OSError as error:
             self.say(f"can't write: {error.strerror}")
         else:
-            self.say(f"wrote {path}: run ./{path} {scenario_file.promise(self.run)}")
+            self._say_saved(path)
+
+    def write_as(self, name: str) -> None:
+        """Like ``write``, but to the file ``name``. Raises ``Refused``, so that the prompt stays
+        open for another name."""
+        # No shell has read the name, so a leading ~ is still there.
+        path = self._folder / os.path.expanduser(name)  # noqa: PTH111 - Path's version can raise
+        scenario_file.save_as(self.run, path)
+        self._say_saved(path)
+
+    def _say_saved(self, path: Path) -> None:
+        # Without a slash, `run` would look for a shipped scenario of that name.
+        argument = str(path) if path.is_absolute() else f"./{path}"
+        self.say(f"wrote {path}: run {quote_path(argument)} {scenario_file.promise(self.run)}")

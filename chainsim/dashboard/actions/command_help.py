@@ -83,6 +83,8 @@ def words_after(run: LiveRun, text: str) -> list[str]:
         return [f"{word} " for word in assets + offered]
     if kind == "show":
         return [*values["ASSET"], *values["PARTY"], *values["ACCOUNT"], "parties", "assets"]
+    if kind == "save":
+        return []
     if kind == "heal":
         return values["FAULT"] + values["NODE"]
     if last == "behaviour":
@@ -143,6 +145,8 @@ def _form(kind: str) -> str:
         return " ".join((*parts, "[at=TIME] [FIELD=VALUE ...]"))
     if kind == "show":
         return "show [ASSET, PARTY, a block's height, or a list: parties, assets] [--all]"
+    if kind == "save":
+        return "save [FILE]"
     return "heal [FAULT or NODE]" if kind == "heal" else ""
 
 

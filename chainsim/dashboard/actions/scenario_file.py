@@ -8,6 +8,7 @@ from pathlib import Path
 
 from chainsim.dashboard.model.facts import planned
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
 from scenarios.loader import resolved_toml
 from scenarios.reading.by_hand import changed_by_hand
@@ -15,10 +16,7 @@ from scenarios.reading.by_hand import changed_by_hand
 
 def save(run: LiveRun, folder: Path) -> Path:
     """Writes the run's scenario to a new file in ``folder``. Raises ``OSError``."""
-    scenario = run.scenario
-    if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
-        scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
-    text = _header(run) + resolved_toml(scenario)
+    text = _file_text(run)
     path, number = folder / f"{run.scenario.name}-live.toml", 1
     while True:
         with suppress(FileExistsError):
@@ -26,6 +24,17 @@ def save(run: LiveRun, folder: Path) -> Path:
             return path
         number += 1
         path = folder / f"{run.scenario.name}-live-{number}.toml"
+
+
+def save_as(run: LiveRun, path: Path) -> None:
+    """Writes the run's scenario to the file that the user named. Raises ``Refused`` if the name is
+    taken or the file can't be written."""
+    try:
+        write_new(path, _file_text(run))
+    except FileExistsError:
+        raise Refused(f"not saved: {path} exists; choose another name") from None
+    except OSError as error:
+        raise Refused(f"can't write {path}: {error.strerror}") from None
 
 
 def promise(run: LiveRun) -> str:
@@ -36,6 +45,13 @@ def promise(run: LiveRun) -> str:
         return "gives the same digest"
     # A digest covers the end of its run, which the user may never play.
     return "repeats these blocks"
+
+
+def _file_text(run: LiveRun) -> str:
+    scenario = run.scenario
+    if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
+        scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
+    return _header(run) + resolved_toml(scenario)
 
 
 def _header(run: LiveRun) -> str:
