@@ -15,7 +15,7 @@ from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
 from chainsim.explore.sweep.executors import OnFallback
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
+from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import unchecked_runs
@@ -114,11 +114,11 @@ class StressJob:
                 preview=self._on_screened,
             )
 
-    def _on_screened(self, ranking: Ranking) -> None:
+    def _on_screened(self, ranking: Ranking, confirmations: int) -> None:
         analysis = self._write(ranking)
         if self._preview:
             self._preview(analysis, self.folder / PAGE)
-            self._say(CONFIRMING)
+            self._say(confirming(confirmations))
 
     def run(
         self,

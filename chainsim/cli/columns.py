@@ -58,4 +58,4 @@ def shortened(settings: list[Column], width: int) -> list[Column]:
 def _cut(text: str, width: int) -> str:
     if len(text) <= width:
         return text
-    return f"{text[: width // 2]}~{text[len(text) - (width - 1) // 2 :]}"
+    return f"{text[: width // 2]}…{text[len(text) - (width - 1) // 2 :]}"

@@ -29,7 +29,7 @@ from chainsim.cli.variation_table import (
 )
 from chainsim.runs.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, grid
-from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
+from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import START_PATH, is_range
 from chainsim.studies.stress.outages.variants import Variants, Varied
@@ -128,7 +128,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             request.seeds,
             output.note,
             confirms=confirms,
-            preview=lambda _ranking: output.note(CONFIRMING),
+            preview=lambda _ranking, count: output.note(confirming(count)),
         )
     on_fallback = None if request.jobs else output.note
     with watching("runs") as show:

@@ -17,6 +17,7 @@ FORKING = (
     "tests/simulation/studies/test_fast_screening.py",
     "tests/simulation/figures/test_outlasting_timeouts.py",
     "tests/simulation/whole_runs/test_paired_run.py",
+    "tests/simulation/studies/test_screened_orders.py",
     "tests/simulation/studies/test_screening.py",
     "tests/simulation/studies/test_shared_run.py",
     "tests/stored/test_stored_stress_tests.py",

@@ -28,6 +28,7 @@ from chainsim.studies.stress.screening.rows import screened
 from chainsim.studies.stress.selection import leading_rows, longest_halts
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from chainsim.support import system
+from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario
 
 Selection = Callable[[Ranking], Iterable[RunRow]]
@@ -37,8 +38,16 @@ MAX_BATCH: Final = 64
 """The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
 MAX_SHARED_RUNS: Final = 8
 """The most markets whose shared runs stay in memory, however many jobs there are."""
-CONFIRMING: Final = "All rows are screened; the worst now run in full. Ctrl-C keeps the ranking."
-"""What a command says after the preview."""
+MEETS_ORDER: Final = (
+    "such an outage or its backlog could meet an authority's order, its lifting or a vault's report"
+)
+
+
+def confirming(count: int) -> str:
+    """The sentence with which a command announces its first ``count`` confirmations."""
+    return (
+        f"Full runs now confirm the worst estimates, {count:,} at first. Ctrl-C keeps the ranking."
+    )
 
 
 class ScreenedRuns(Runs):
@@ -53,11 +62,11 @@ class ScreenedRuns(Runs):
         grid: OutageGrid | None = None,
         confirms: Sequence[Selection] = (leading_rows,),
         falls_back: bool = False,
-        preview: Callable[[Ranking], None] = lambda _ranking: None,
+        preview: Callable[[Ranking, int], None] = lambda _ranking, _count: None,
     ) -> None:
         """``confirms`` selects the full runs, besides the longest halts. What can't be screened
         raises ``Refused``, unless the test ``falls_back`` on full runs. ``preview`` receives the
-        screened ranking before it is confirmed."""
+        screened ranking before it is confirmed, and the number of rows that are confirmed first."""
         if not falls_back:
             require_screenable(variants.figure, variants.scenarios.values())
         super().__init__(variants, seeds, say, grid=grid)
@@ -88,22 +97,26 @@ class ScreenedRuns(Runs):
                 self._test(screen_rows, partial(self._run_on, executor))
 
     def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
-        obstacles = set()
         for indexes in self._rounds():
+            # The rows are grouped by their obstacle, so that many markets need only one sentence.
+            unscreened: dict[str, list[int]] = {}
             for market in self._by_market(indexes):
+                obstacle = MEETS_ORDER
                 try:
                     require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
                     if missing := self._restore(market, is_screened=True):
                         screen_rows(missing)
                 except self._tolerated as error:
-                    if error.obstacle not in obstacles:
-                        obstacles.add(error.obstacle)
-                        reason = f"because {error.obstacle}"
-                        self._say(f"Outages run in full, without screening, {reason}.")
-                    run_in_full(self._restore(market, is_screened=False))
+                    obstacle = error.obstacle
+                if rest := [index for index in market if index not in self._finished]:
+                    unscreened.setdefault(obstacle, []).extend(rest)
+            for obstacle, rest in unscreened.items():
+                share = f"{len(rest):,} of {plural(len(indexes), 'outage')}"
+                self._say(f"{share} will run in full, without screening, because {obstacle}.")
+                run_in_full(self._restore(rest, is_screened=False))
         self._screenings.close()
-        if self._unconfirmed():
-            self._preview(self.ranking(asks_screening=True, is_provisional=True))
+        if wanted := self._unconfirmed():
+            self._preview(self.ranking(asks_screening=True, is_provisional=True), len(wanted))
         # A full run may cost less than its estimate, which brings another row to the top.
         while wanted := self._unconfirmed():
             self._planned += len(wanted)

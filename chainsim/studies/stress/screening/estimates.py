@@ -8,7 +8,6 @@ Only the rows that end in between are compared; all others are those of the undi
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cached_property
 from typing import Final, Literal, NamedTuple, get_args
 
 from msgspec import UNSET
@@ -104,18 +103,6 @@ class Undisturbed:
         self._harm: Final = total_harm(self.table, self._valuation)
         self._queued: Final = queued(self.table, self._valuation)
         self._days: Final = DayValues(self.table, self._valuation)
-
-    @cached_property
-    def has_race(self) -> bool:
-        """Whether an order blocks a step that may not wait for it. After an outage, the clients'
-        retries and the leader's pool decide which comes first, and the market has neither."""
-        places = self._setup.places
-        blocked = [row for row in self.table.rows if row.blocked_by]
-        types = {order.type for row in blocked for order in row.blocked_by.values()}
-        for step, place in zip(self._setup.plan, places, strict=True):
-            if step.type in types and (place is None or place.order_groups):
-                return True
-        return any(row.plan.step is not None and not places[row.plan.step] for row in blocked)
 
     def _on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
         if receipt.postings and receipt.type != NETTING:

@@ -124,6 +124,23 @@ class Market:
         peaks = self.settlements.liquidity.peaks = {}
         return peaks
 
+    @property
+    def _is_idle(self) -> bool:
+        """Whether every step of the plan has its result."""
+        return self.is_quiet and self._due == len(self._steps)
+
+    def requests(self) -> Requests:
+        """The requests, as if the run ended in its present state."""
+        duration_us = self._setup.scenario.duration
+        return read_requests(
+            self._log,
+            self.now_us if self._is_idle else duration_us,
+            Service((Period("unknown", 0, duration_us),)),
+            ((step.plan, step.client) for step in self._logged),
+            positions=(step.index for step in self._logged),
+            tolerance_us=self.settlements.tolerance_us,
+        )
+
     def tables(
         self,
         wanted: Callable[[Movement], bool] | None = None,
@@ -132,22 +149,12 @@ class Market:
     ) -> tuple[Requests, SettlementTable]:
         """The requests and the ``wanted`` settlements, as if the run ended in its present state.
         ``more_steps`` and ``more_rows`` are requests and obligations that are in no block."""
-        duration_us = self._setup.scenario.duration
-        is_idle = self.is_quiet and self._due == len(self._steps)
-        service = Service((Period("unknown", 0, duration_us),))
-        requests = read_requests(
-            self._log,
-            self.now_us if is_idle else duration_us,
-            service,
-            ((step.plan, step.client) for step in self._logged),
-            positions=(step.index for step in self._logged),
-            tolerance_us=self.settlements.tolerance_us,
-        )
+        requests = self.requests()
         planned = [*requests.planned, *more_steps]
         requests = replace(requests, away=self._schedule.away, planned=planned)
         ended = list(chain(*self.settlements.ended, more_rows))
         return requests, self.settlements.read(
-            requests, is_idle=is_idle, wanted=wanted, ended=ended
+            requests, is_idle=self._is_idle, wanted=wanted, ended=ended
         )
 
     def turns(self) -> Turns:

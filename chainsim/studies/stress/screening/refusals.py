@@ -14,7 +14,8 @@
 - A step with an entry node of its own, and the verbs ``admit`` and ``expel``.
 
 Both commands run a market in full if only its run shows the obstacle: the ledger changes its
-validators, or an authority's order races with what it blocks.
+validators, or an authority's order races with what it blocks even without an outage. In other
+markets, only the outages that could meet an order run in full (``races``).
 """
 
 from __future__ import annotations

@@ -22,6 +22,7 @@ from chainsim.studies.stress.screening.fast_market import FastMarket
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.plain_plan import plain_payments
 from chainsim.studies.stress.screening.probe import CompleteWorld, Probe
+from chainsim.studies.stress.screening.races import Races
 from chainsim.studies.stress.screening.refusals import (
     NeedsFullRuns,
     NotScreenable,
@@ -53,6 +54,7 @@ class Route(NamedTuple):
     name: ScreeningPath
     advance: Callable[[int], None]
     estimate: Callable[[OutageSchedule], Money]
+    market: Market
 
 
 class Screening:
@@ -78,14 +80,19 @@ class Screening:
         with gc_disabled():
             return Undisturbed(self.setup, self._pace)
 
+    @cached_property
+    def _races(self) -> Races:
+        return Races(self.setup, self.baseline.requests, self.baseline.table)
+
     @property
     def obstacle(self) -> NotScreenable | None:
         """The reason why this market's rows can't be screened, if there is one."""
         if self._refusal is None and self.baseline.changes_validators:
             return NeedsFullRuns("the ledger changes its validators during the run")
-        if self._refusal is None and self.baseline.has_race:
+        if self._refusal is None and self._races.without_outage:
             return NeedsFullRuns(
-                "screening can't judge the race between an authority's order and what it blocks"
+                "screening can't judge the race between an authority's order and what it blocks, "
+                "which this market has even without an outage"
             )
         return self._refusal
 
@@ -93,14 +100,20 @@ class Screening:
     def _routes(self) -> Iterator[Route]:
         return routes(self.setup, self._pace, self.baseline)
 
-    def screen(self, tasks: Tasks, forks: Forks[RunRow], keep: Keep) -> None:
-        """Screen these runs. Raises ``NotScreenable`` before the first."""
+    def screen(
+        self, tasks: Tasks, forks: Forks[RunRow], keep: Keep, keep_racing: Keep | None = None
+    ) -> None:
+        """Screen these runs. The estimate of one that could meet an order is unreliable, and goes
+        to ``keep_racing`` instead of ``keep``. Raises ``NotScreenable`` before the first."""
         if obstacle := self.obstacle:
             raise obstacle
 
-        def keep_all(rows: Mapping[int, RunRow]) -> None:
-            for index, row in rows.items():
-                keep(index, row)
+        def keep_all(rows: Mapping[int, tuple[RunRow, bool]]) -> None:
+            for index, (row, meets_order) in rows.items():
+                if not meets_order:
+                    keep(index, row)
+                elif keep_racing:
+                    keep_racing(index, row)
 
         ordered = sorted(tasks, key=lambda index: _start_us(tasks[index][0]))
         size = self._batch_size(len(ordered), forks.jobs)
@@ -127,16 +140,20 @@ class Screening:
 
     def _rows(
         self, route: Route, batch: Tasks, schedules: Mapping[int, OutageSchedule]
-    ) -> dict[int, RunRow]:
-        """The rows of a batch, given a market that has advanced to the start of the first."""
-        rows: dict[int, RunRow] = {}
+    ) -> dict[int, tuple[RunRow, bool]]:
+        """The rows of a batch, each with whether it could meet an order. The market of ``route``
+        has advanced to the start of the first."""
+        rows: dict[int, tuple[RunRow, bool]] = {}
         for index, (scenario, point) in batch.items():
             if rows:  # the previous outage has used up the market
                 route = next(self._routes)
                 route.advance(_start_us(scenario))
             halt_us = schedules[index].longest_halt_us(scenario.duration)
             money = replace(route.estimate(schedules[index]), screening_path=route.name)
-            rows[index] = screened_row(point, scenario.seed, money, halt_us)
+            meets_order = bool(scenario.faults) and self._races.meets_order(
+                _start_us(scenario), schedules[index], route.market
+            )
+            rows[index] = screened_row(point, scenario.seed, money, halt_us), meets_order
         return rows
 
     def close(self) -> None:
@@ -168,7 +185,7 @@ class Screenings:
 
 
 def screened(tasks: Tasks) -> dict[int, RunRow]:
-    """The rows of these runs, for a worker of a cluster."""
+    """The rows of these runs, for a worker of a cluster. One that could meet an order has none."""
     rows: dict[int, RunRow] = {}
     first, _ = next(iter(tasks.values()))
     with closing(Screening(first)) as screening, Forks[RunRow](1, checkpoint) as forks:
@@ -185,8 +202,8 @@ def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Rou
         if estimates.is_reproduced_by(FastMarket(setup, pace, payments)):
             while True:
                 fast = FastMarket(setup, pace, payments)
-                yield Route("fast", fast.advance, partial(estimates.estimate, fast))
+                yield Route("fast", fast.advance, partial(estimates.estimate, fast), fast)
         name = "fallback"
     while True:
         market = Market(setup, pace)
-        yield Route(name, market.run, partial(baseline.estimate, market))
+        yield Route(name, market.run, partial(baseline.estimate, market), market)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -109,27 +110,37 @@ class OutageSearch:
             point: Point = (str(number),)  # these rows are never shown, so they need no overrides
             tasks[number] = replace(market, faults=(replace(faults[target], at=start_us),)), point
             outages[point] = PlannedOutage(target=target)
-        rows: dict[int, RunRow] = {}
+        reliable: dict[int, RunRow] = {}
+        racing: dict[int, RunRow] = {}
 
         def searched() -> int:
             # The targets are screened together, so their progress is that of the rows.
-            return found.unsketched * len(rows) // len(tasks)
+            return found.unsketched * (len(reliable) + len(racing)) // len(tasks)
 
-        def keep(number: int, row: RunRow) -> None:
+        def keep(rows: dict[int, RunRow], number: int, row: RunRow) -> None:
             before = searched()
             rows[number] = row
             self._report(searched() - before)
 
         with Forks[RunRow](self._jobs, lambda: self._report(0)) as forks:
-            screening.screen(tasks, forks, keep)
-        ranking = Ranking(self._figure or HELD_UP, [rows[n] for n in tasks], outages=outages)
+            screening.screen(tasks, forks, partial(keep, reliable), partial(keep, racing))
         pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
-        for asset in ranking.assets[:MAX_ASSETS]:
-            winners: list[RunRow | None] = []
-            for own in by_target(ranking, ranking.orders[asset]):
-                count = found.rivals.get(ranking.outage(own[0]).target, 1)
-                winners += (row for row in own[:count] if ranking.value(row, asset))
-                winners.append(quoted(ranking, own, asset).failure)
-            winners += quoted(ranking, ranking.rows, asset)
-            for row in filter(None, winners):
+        # The starts that could meet an order are too many to run in full. They compete only with
+        # each other, so that an estimate which is too high displaces no reliable one.
+        for rows in filter(None, (reliable, racing)):
+            ordered = [rows[number] for number in sorted(rows)]
+            ranking = Ranking(self._figure or HELD_UP, ordered, outages=outages)
+            for row in _worst_rows(ranking, found.rivals):
                 yield pick_of[row.point]
+
+
+def _worst_rows(ranking: Ranking, rivals: Mapping[Target, int]) -> Iterator[RunRow]:
+    """Yield the rows that win a search. A target keeps its worst row, or that many ``rivals``."""
+    for asset in ranking.assets[:MAX_ASSETS]:
+        winners: list[RunRow | None] = []
+        for own in by_target(ranking, ranking.orders[asset]):
+            count = rivals.get(ranking.outage(own[0]).target, 1)
+            winners += (row for row in own[:count] if ranking.value(row, asset))
+            winners.append(quoted(ranking, own, asset).failure)
+        winners += quoted(ranking, ranking.rows, asset)
+        yield from filter(None, winners)

@@ -1,0 +1,102 @@
+"""Finds the runs in which business races with an authority's order. Screening can't judge them.
+
+After an outage, the clients' retries and the leader's pool decide whether a delayed order or the
+business that it stops comes first. The market alone has neither. Once the backlog has cleared, the
+steps are in their planned order again, so an order that falls later is no obstacle to screening.
+
+In this module, *order* includes the lifting of one, and a vault's report of its stock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.restraints import stopped_party
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.spans import NEVER_US, Spans
+from chainsim.runs.build import Simulation
+from chainsim.studies.stress.screening.market import Market
+from chainsim.studies.stress.screening.schedule import OutageSchedule
+from nodes.ledger import transactions as tx
+from scenarios.plan.order import body_of
+
+
+class Races:
+    """The orders of one market, as its run without faults shows them."""
+
+    def __init__(self, setup: Simulation, requests: Requests, table: SettlementTable) -> None:
+        self._setup: Final = setup
+        self._table: Final = table
+        self._orders: Final = list(_orders(setup, requests))
+        late_us = setup.measurement.service.late_us
+        self._near_orders: Final = Spans.merged(
+            (order.due_us - late_us, _end_us(order) + late_us) for order, _ in self._orders
+        )
+        """The times at which a healthy network may put a step on either side of an order."""
+        self.without_outage: Final = bool(self._orders) and any(map(self._races, table.rows))
+        """Whether business races with an order even without faults, so no row can be screened."""
+
+    def _races(self, row: Movement) -> bool:
+        """Whether a row of the run without faults is near an order, and depends on one."""
+        # A trade that was never agreed has no planned time, only that of its refusal.
+        at_us = row.ended_us if row.plan.at_us is None else row.plan.at_us
+        if at_us is None or at_us not in self._near_orders:
+            return False
+        for order, body in self._orders:
+            if isinstance(body, tx.VaultReport):
+                # Without faults, a report keeps its place unless it or the other step has none.
+                steps = (step for step in (order.step, row.plan.step) if step is not None)
+                if row.series == body.series and not all(self._setup.places[n] for n in steps):
+                    return True
+            elif tx.restraint_of(body) and stopped_party(order, body, row, self._table):
+                return True
+        return bool(row.blocked_by)
+
+    def meets_order(self, start_us: int, schedule: OutageSchedule, market: Market) -> bool:
+        """Whether an order could fall into an outage or its backlog. ``market`` has followed the
+        outage's ``schedule`` from ``start_us`` until it recovered."""
+        if not self._near_orders.within(start_us, NEVER_US):
+            return False
+        # A dead validator can delay a step even while all clients are served.
+        returns_us = (until_us for spans in schedule.away.values() for _, until_us in spans)
+        served_us = max((start_us, schedule.end_us, *returns_us))
+        cleared_us = served_us
+        for step in market.requests().planned:
+            if step.due_us > cleared_us:
+                break
+            cleared_us = max(cleared_us, _end_us(step))
+        # Screening needs a network of half the speed to keep up, so the same factor is allowed for
+        # the backlog. A real client may also have to wait for its next retransmission.
+        margin_us = cleared_us - served_us + self._setup.context.client_retry_us
+        if schedule.doubled:  # a real halt may end one round later, which doubles its length
+            margin_us += served_us - start_us
+        return self._near_orders.within(start_us, cleared_us + margin_us) > 0
+
+
+def _orders(setup: Simulation, requests: Requests) -> Iterator[tuple[RequestRow, tx.Body]]:
+    """Yield the orders that some step doesn't wait for, each with its body."""
+    has_unordered_steps = not all(setup.places)
+    lifting_types = set()
+    for step, place in zip(requests.planned, setup.places, strict=True):
+        if not step.plan or step.plan.is_move or not (body := body_of(step.plan)):
+            continue
+        restraint = tx.restraint_of(body)
+        # A report without an amount only confirms what the ledger knows.
+        is_count = isinstance(body, tx.VaultReport) and body.amount is not None
+        if restraint and (has_unordered_steps or (place and place.order_groups)):
+            # Limits on holders have no lifting of their own: a later order eases them.
+            lifting_types.add(restraint.lifted_by or step.type)
+            yield step, body
+        elif is_count or step.type in lifting_types:
+            yield step, body
+
+
+def _end_us(step: RequestRow) -> int:
+    """When a step got its result, or was given up or found needless."""
+    if step.open:
+        return NEVER_US
+    return step.final_us or step.refused_us or step.due_us

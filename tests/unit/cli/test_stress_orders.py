@@ -1,0 +1,36 @@
+"""A stress test says which outages run in full because of an order, and marks only estimates."""
+
+import csv
+import re
+from io import StringIO
+
+import pytest
+
+from chainsim.cli.columns import shortened
+from scenarios.loader import resolved_toml
+from tests.simulation.studies.order_market import PAYMENT, SALE, market
+
+
+@pytest.mark.slow
+def test_a_stress_test_counts_its_full_runs_and_has_the_amounts_of_a_full_test(chainsim, tmp_path):
+    steps = [(600, PAYMENT), (2000, {"freeze": "alder"}), (2030, PAYMENT), (4000, SALE)]
+    (tmp_path / "day.toml").write_text(resolved_toml(market(steps)))
+    command = ("stress", "day.toml", "--targets", "cb", "--for", "10m", "--every", "10m")
+    command += ("--rank", "value_escaped", "--jobs", "1", "--csv")
+
+    def rows_of(done):
+        return {row["faults[0].at"]: row for row in csv.DictReader(StringIO(done.stdout))}
+
+    done = chainsim(*command)
+    rows, full = rows_of(done), rows_of(chainsim(*command, "--full"))
+    unscreened = [row for row in rows.values() if not row["screened_value"]]
+    assert re.search(rf"{len(unscreened)} of {len(rows)} outages will run in full", done.stderr)
+    assert 0 < len(unscreened) < len(rows) / 2
+    assert any(int(row["value_escaped_EUR_minor"]) for row in unscreened)
+    for figure in ("value_escaped_EUR_minor", "value_failed_EUR_minor"):
+        assert {at: rows[at][figure] for at in rows} == {at: full[at][figure] for at in full}
+    assert rows_of(chainsim(*command, "--resume")) == rows
+
+
+def test_a_shortened_name_does_not_look_like_an_estimate():
+    assert shortened([("Central Bank of Ceylon",)], 9) == [("Cent…ylon",)]
