@@ -44,15 +44,17 @@ OPENS, CLOSES = 5, 125
 FIGURE: Final = "value_failed_or_late"
 
 
-def _time(minute: int) -> str:
+def clock_time(minute: int) -> str:
+    """The date and time of a minute after the first midnight."""
     return f"2027-03-01T{minute // 60:02}:{minute % 60:02}:00"
 
 
-def _millions(count: int) -> str:
+def millions(count: int) -> str:
+    """An amount of so many million rupees."""
     return f"{count}000000.00 PKR"
 
 
-def _is_tight(seed: int) -> bool:
+def has_tight_cash(seed: int) -> bool:
     """Whether cash is scarce and no payment queues, as in half the markets, of every network."""
     return sum(divmod(seed, len(NETWORKS))) % 2 == 0
 
@@ -61,9 +63,9 @@ def _genesis(rng: Stream, banks: list[str], *, is_tight: bool) -> dict[str, Any]
     cash = 50 if is_tight else rng.pick((50, 100, 300))
     bond = {"instrument": "pib", "coupon": 8, "maturity_date": "2030-03-01"}
     bond |= {"denomination": "100000.00 PKR", "issuer_account": "mof/cash"}
-    accounts = [{"id": "mof/cash", "owner": "mof", "balance": [_millions(rng.pick((1, 500)))]}]
+    accounts = [{"id": "mof/cash", "owner": "mof", "balance": [millions(rng.pick((1, 500)))]}]
     for bank in banks:
-        own = {"cash": _millions(rng.between(cash // 2, cash)), "bonds": f"{_millions(200)} PIB-5Y"}
+        own = {"cash": millions(rng.between(cash // 2, cash)), "bonds": f"{millions(200)} PIB-5Y"}
         accounts += ({"id": f"{bank}/{key}", "owner": bank, "balance": [own[key]]} for key in own)
     return {
         "include": "none",
@@ -84,16 +86,16 @@ def _genesis(rng: Stream, banks: list[str], *, is_tight: bool) -> dict[str, Any]
 def _workloads(rng: Stream, banks: list[str], *, is_tight: bool) -> list[dict[str, Any]]:
     payments = {"kind": "transfers", "rate": f"{rng.between(15, 35)}/h", "arrivals": "random"}
     payments |= {"amounts": "log-normal", "shares": rng.pick(("equal", "zipf"))}
-    payments |= {"smallest": "100000.00 PKR", "largest": _millions(200)}
+    payments |= {"smallest": "100000.00 PKR", "largest": millions(200)}
     if not is_tight:
         payments |= rng.pick(({"queue": True}, {"queue": True, "deadline": "20m"}))
     minutes = sorted(rng.sample(range(OPENS + 2, CLOSES, 5), 6))
     names = "opens", "first_bid", "closes", "allots", "settles"
-    auction = {"kind": "auction", "id": "a", "series": "PIB-3Y", "target": _millions(60)}
-    auction |= dict(zip(names, map(_time, minutes), strict=False))
+    auction = {"kind": "auction", "id": "a", "series": "PIB-3Y", "target": millions(60)}
+    auction |= dict(zip(names, map(clock_time, minutes), strict=False))
     auction |= {"bid_interval": "1m", "settlement_days": 0}
     auction["bids"] = [
-        {"dealer": bank, "amount": _millions(rng.between(15, 40)), "price": 100 - number}
+        {"dealer": bank, "amount": millions(rng.between(15, 40)), "price": 100 - number}
         for number, bank in enumerate(rng.sample(banks, 3))
     ]
     coupons = {"kind": "coupons", "start": "0s", "series": ["PIB-5Y"], "declare_after": "10m"}
@@ -111,17 +113,17 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
         "schema": 4,
         "name": f"market-{seed}",
         "seed": seed,
-        "duration": _time(CLOSES + 180),
+        "duration": clock_time(CLOSES + 180),
         "calendar": {"start": "2027-03-01", "day": "24h", "hours": "00:05-02:05"},
         "consensus": {"signatures": "fast", **list(NETWORKS.values())[seed % len(NETWORKS)]},
         "network": {"latency": "pakistan-gulf"},
         "validators": [{"id": id_, "city": city} for id_, city in seats.items()],
-        "genesis": _genesis(rng, banks, is_tight=_is_tight(seed)),
-        "workload": _workloads(rng, banks, is_tight=_is_tight(seed)),
-        "faults": [{"kind": kind, "node": "mof", "at": _time(OPENS), "for": f"{minutes}m"}],
+        "genesis": _genesis(rng, banks, is_tight=has_tight_cash(seed)),
+        "workload": _workloads(rng, banks, is_tight=has_tight_cash(seed)),
+        "faults": [{"kind": kind, "node": "mof", "at": clock_time(OPENS), "for": f"{minutes}m"}],
     }
     targets = ["city:islamabad", "city:karachi", "sbp.desk", rng.pick(banks)]
-    starts = f"{_time(OPENS + rng.between(10, 40))}..{_time(CLOSES)}/75m"
+    starts = f"{clock_time(OPENS + rng.between(10, 40))}..{clock_time(CLOSES)}/75m"
     return scenario, {"faults[0].node": targets, "faults[0].at": [starts]}
 
 
@@ -144,7 +146,7 @@ def measure(seed: int) -> dict[str, Any]:
     confirmed = [full[row.point] for row in screened if not row.is_screened]
     return {
         "network": list(NETWORKS)[seed % len(NETWORKS)],
-        "is_tight": _is_tight(seed),
+        "is_tight": has_tight_cash(seed),
         "harmed": sum(map(any, pairs.values())),
         "different": {title: pair for title, pair in pairs.items() if pair[0] != pair[1]},
         "hold_ups": list(filter(any, hold_ups)),
@@ -161,14 +163,14 @@ def busy_market(seed: int, *, has_credit: bool) -> dict[str, Any]:
     days, payments, *others = scenario["workload"]
     payments |= {"queue": True, "rate": f"{rng.between(40, 120)}/h", "ordered": seed % 5 > 0}
     urgent = payments | {"rate": "15/h", "urgent": True, "deadline": "15m"}
-    transfers = {"kind": "transfers", "rate": "5/h", "largest": _millions(30)}
+    transfers = {"kind": "transfers", "rate": "5/h", "largest": millions(30)}
     trades = {"kind": "dvp", "series": "PIB-5Y", "between": banks, "rate": "4/h", "units": 400}
     trades |= {"queue": rng.pick((True, True, False)), "deadline": "30m"}
     rows = []
     for minute in sorted(rng.sample(range(OPENS, CLOSES), 8) * 4):  # four share each block
         payer, payee = rng.sample(banks, 2)
-        amount = _millions(rng.between(1, 20))
-        rows.append({"time": _time(minute)[-8:], "from": payer, "to": payee, "amount": amount})
+        amount = millions(rng.between(1, 20))
+        rows.append({"time": clock_time(minute)[-8:], "from": payer, "to": payee, "amount": amount})
     log = {"kind": "log", "queue": True, "rows": rows}
     scenario["workload"] = [days, payments, urgent, transfers, trades, log, *others]
     if has_credit:
