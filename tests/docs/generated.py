@@ -324,6 +324,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "unseen-bugs": unseen_bugs,
     "false-alarms": lambda: saved_table("false-alarms", ("runs", "seeds with an alarm")),
     "screening": lambda: saved_table("screening"),
+    "screening-orders": lambda: saved_table("screening-orders"),
     "bench-rows": bench_rows,
     "properties": properties,
     "stalls": lambda: members("category", Failure),
