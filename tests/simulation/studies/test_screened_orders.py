@@ -3,6 +3,7 @@
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.studies.stress.screening.rows import Screening, screened
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
@@ -38,7 +39,11 @@ def test_the_margin_after_an_outage_grows_with_its_backlog():
 
 def test_an_order_during_a_validators_lasting_outage_is_not_screened():
     steps = [(100, PAYMENT), (1000, {"freeze": "alder"})]
-    assert screened_starts(steps, [50, 1100], nodes=["v3"], **{"for": "3h"}) == [1100]
+    tasks = {}
+    for start in (50, 1100):
+        scenario = market(steps, at=f"{start}s", nodes=["v3"])
+        tasks[start] = replace(scenario, faults=(replace(scenario.faults[0], for_=None),)), ()
+    assert list(screened(tasks)) == [1100]
 
 
 @pytest.mark.parametrize(
