@@ -42,6 +42,8 @@ CITIES: Final = ("islamabad", "karachi", "dubai")
 OPENS, CLOSES = 5, 125
 """The opening hours, in minutes after midnight. A short day keeps Besu's empty blocks few."""
 FIGURE: Final = "value_failed_or_late"
+EXACT_PERCENT: Final = 97
+"""The share of harmful outages whose estimate must be exact, in markets with or without orders."""
 
 
 def clock_time(minute: int) -> str:
@@ -240,8 +242,6 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     harmed = sum(market["harmed"] for market in markets)
     exact = harmed - sum(len(market["different"]) for market in markets)
     confirmed = sum(market["confirms_worst"] for market in markets)
-    hold_ups = [pair for market in markets for pair in market["hold_ups"]]
-    exact_hold_ups = sum(screened == full for screened, full in hold_ups)
     figures = (
         (
             "markets whose worst outage by failed and late value ran in full",
@@ -249,15 +249,23 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
             confirmed,
             len(markets),
         ),
-        ("harmful outages whose failed and late value is exact", 97, exact, harmed),
-        ("hold-ups that are exact", 98, exact_hold_ups, len(hold_ups)),
+        ("harmful outages whose failed and late value is exact", EXACT_PERCENT, exact, harmed),
+        exact_hold_ups(markets),
         ("outages of the busier markets that take the fast path", 0, paths["fast"], paths["rows"]),
         ("those that have the ordinary path's figures", 100, paths["identical"], paths["fast"]),
     )
-    return [
-        Verdict(figure, f"{percent} %", f"{count} of {total}", 100 * count >= percent * total)
-        for figure, percent, count, total in figures
-    ]
+    return [share(*figure) for figure in figures]
+
+
+def exact_hold_ups(markets: list[dict[str, Any]]) -> tuple[str, int, int, int]:
+    """The arguments of ``share`` for the hold-ups of these measurements."""
+    pairs = [pair for market in markets for pair in market["hold_ups"]]
+    return "hold-ups that are exact", 98, sum(one == other for one, other in pairs), len(pairs)
+
+
+def share(figure: str, percent: int, count: int, total: int) -> Verdict:
+    """The verdict on whether ``count`` is at least that percentage of ``total``."""
+    return Verdict(figure, f"{percent} %", f"{count} of {total}", 100 * count >= percent * total)
 
 
 if __name__ == "__main__":

@@ -22,11 +22,14 @@ from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.screening import (
     CITIES,
     CLOSES,
+    EXACT_PERCENT,
     NETWORKS,
     OPENS,
     clock_time,
+    exact_hold_ups,
     has_tight_cash,
     millions,
+    share,
     stress_test,
 )
 from tools.journal import Journal, Step
@@ -117,11 +120,12 @@ def compare_at_orders(seed: int) -> dict[str, Any]:
         rows = screened(tasks)
     except NeedsFullRuns:
         rows = {}
-    harmed, different = 0, {}
+    harmed, different, hold_ups = 0, {}, []
     for number, row in rows.items():
         full = measure(*tasks[number])
         pair = [[run.money.amount("PKR", name) for name in AMOUNTS] for run in (row, full)]
         harmed += any(map(any, pair))
+        hold_ups.append([run.money.amount("PKR", "value_held_up") for run in (row, full)])
         if pair[0] != pair[1]:
             different[row.point[0]] = pair
     return {
@@ -132,6 +136,7 @@ def compare_at_orders(seed: int) -> dict[str, Any]:
         "screened": len(rows),
         "harmed": harmed,
         "different": different,
+        "hold_ups": list(filter(any, hold_ups)),
     }
 
 
@@ -150,12 +155,13 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     exact = harmed - sum(len(market["different"]) for market in markets)
     return [
         Verdict.without_target("outages that are screened", f"{kept} of {outages}"),
-        Verdict(
+        share(
             "harmful ones among those whose failed, late, held-up and escaped values are exact",
-            "97 %",
-            f"{exact} of {harmed}",
-            100 * exact >= 97 * harmed,
+            EXACT_PERCENT,
+            exact,
+            harmed,
         ),
+        share(*exact_hold_ups(markets)),
     ]
 
 

@@ -111,7 +111,7 @@ class ScreenedRuns(Runs):
                 if rest := [index for index in market if index not in self._finished]:
                     unscreened.setdefault(obstacle, []).extend(rest)
             for obstacle, rest in unscreened.items():
-                share = f"{len(rest):,} of {plural(len(indexes), 'outage')}"
+                share = f"{len(rest):,} of {self._counted(indexes)}"
                 self._say(f"{share} will run in full, without screening, because {obstacle}.")
                 run_in_full(self._restore(rest, is_screened=False))
         self._screenings.close()
@@ -121,6 +121,15 @@ class ScreenedRuns(Runs):
         while wanted := self._unconfirmed():
             self._planned += len(wanted)
             run_in_full(self._restore(wanted, is_screened=False))
+
+    def _counted(self, indexes: Sequence[int]) -> str:
+        """A phrase on the outages of one round, which explains why their number differs from the
+        announced one: the search adds some, and each day and seed has a round of its own."""
+        outages = [self._variants.outages.get(self._tasks[index][1]) for index in indexes]
+        words = "the next " * (len(indexes) < self.total) + plural(len(indexes), "outage")
+        if added := sum(outage.is_added for outage in outages if outage):
+            words += f" ({len(indexes) - added:,} regular, {added:,} added by the search)"
+        return words
 
     def _unconfirmed(self) -> list[int]:
         ranking = Ranking(self._variants.figure or "", self.rows, outages=self._variants.outages)

@@ -148,7 +148,7 @@ def test_a_ranking_by_another_figure_warns_of_an_escape(market):
         market(FREEZE, PAY), {"faults[0].at": ["1s", "9s"]}, [censor("FREEZE")], jobs=1
     ).rows
     texts = [note.text for note in notes(Ranking("value_held_up", rows))]
-    assert "Up to 40.00 USD escaped an authority's order." in texts
+    assert "In the worst tested case, 40.00 USD escaped an authority's order." in texts
 
 
 def test_a_payment_that_only_wins_a_race_for_cash_has_not_escaped(market):

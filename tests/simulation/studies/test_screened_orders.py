@@ -5,6 +5,7 @@ from contextlib import closing
 import pytest
 from msgspec.structs import replace
 
+from chainsim.studies.planning.variation import measure
 from chainsim.studies.stress.screening.rows import Screening, screened
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 
@@ -28,6 +29,15 @@ def test_only_outages_at_an_order_or_its_lifting_are_not_screened(kind):
     order, lifting = ORDERS[kind]
     steps = [(1000, order), (1100, SALE), (2000, lifting), (2100, PAYMENT)]
     assert screened_starts(steps, [600, 900, 1050, 1900, 2050]) == [600, 1050, 2050]
+
+
+@pytest.mark.parametrize("order", [{"halt": "GOLD"}, {"freeze": "alder"}])
+@pytest.mark.parametrize(
+    ("other", "harms"), [(PAYMENT, ()), (PAYMENT | {"pay": "99999 EUR"}, ("failed",))]
+)
+def test_a_screened_row_counts_no_blocked_business_as_harm(order, other, harms):
+    task = market([(100, other), (1000, order), (1100, SALE)], at="3000s"), ()
+    assert screened({0: task})[0].money.harms == measure(*task).money.harms == harms
 
 
 def test_the_margin_after_an_outage_grows_with_its_backlog():

@@ -24,12 +24,36 @@ def test_a_stress_test_counts_its_full_runs_and_has_the_amounts_of_a_full_test(c
     done = chainsim(*command)
     rows, full = rows_of(done), rows_of(chainsim(*command, "--full"))
     unscreened = [row for row in rows.values() if not row["screened_value"]]
-    assert re.search(rf"{len(unscreened)} of {len(rows)} outages will run in full", done.stderr)
+    regular = int(re.search(r"Testing (\d+) outages", done.stderr)[1])
+    parts = f"{regular} regular, {len(rows) - regular} added by the search"
+    assert f"{len(unscreened)} of {len(rows)} outages ({parts}) will run in full" in done.stderr
     assert 0 < len(unscreened) < len(rows) / 2
     assert any(int(row["value_escaped_EUR_minor"]) for row in unscreened)
     for figure in ("value_escaped_EUR_minor", "value_failed_EUR_minor"):
         assert {at: rows[at][figure] for at in rows} == {at: full[at][figure] for at in full}
     assert rows_of(chainsim(*command, "--resume")) == rows
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [(), ("--full",)])
+def test_each_order_is_kept_from_arriving_whatever_ranks_the_test(chainsim, tmp_path, flags):
+    # The central bank holds up most at the issue, and no regular start covers the halt.
+    steps = [(2000, {"halt": "GOLD"}), (2100, SALE), (4000, {"resume": "GOLD"})]
+    steps += [(4100, SALE | {"sell": "2 oz GOLD", "for": "90 EUR"})]
+    (tmp_path / "day.toml").write_text(resolved_toml(market(steps)))
+    command = ("stress", "day.toml", "--targets", "party", "--for", "5m", "--every", "1h")
+    printed = " ".join(chainsim(*command, "--jobs", "1", *flags).stdout.split())
+    assert "In the worst tested case, 5.00 EUR escaped an authority's order." in printed
+
+
+@pytest.mark.slow
+def test_a_start_that_screening_cannot_judge_counts_as_untried(chainsim, tmp_path):
+    steps = [(1800 + 30 * number, SALE) for number in range(4)] + [(2000, {"freeze": "elm"})]
+    (tmp_path / "day.toml").write_text(resolved_toml(market(steps)))
+    command = ("stress", "day.toml", "--targets", "alder", "--for", "5m", "--every", "1h")
+    assert "at least as large as shown" in " ".join(
+        chainsim(*command, "--jobs", "1").stdout.split()
+    )
 
 
 def test_a_shortened_name_does_not_look_like_an_estimate():

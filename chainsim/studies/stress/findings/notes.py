@@ -82,7 +82,8 @@ def _escapes(ranking: Ranking) -> Iterator[Note]:
             amount = worst.money.spoken(largest, asset)
             if worst.is_screened:
                 amount = f"an estimated {amount}"
-            yield Note("warning", f"Up to {amount} escaped an authority's order.", worst)
+            text = f"In the worst tested case, {amount} escaped an authority's order."
+            yield Note("warning", text, worst)
 
 
 def _overnight(ranking: Ranking) -> Iterator[Note]:

@@ -8,7 +8,7 @@ Only the rows that end in between are compared; all others are those of the undi
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, Literal, NamedTuple, get_args
+from typing import Final, NamedTuple
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -20,6 +20,7 @@ from chainsim.results.figures.harm.overrun import overruns
 from chainsim.results.figures.harm.queued import queued
 from chainsim.results.figures.harm.total_harm import total_harm
 from chainsim.results.figures.harm.turns import Turns
+from chainsim.results.figures.money.loss_attribution import setbacks_of
 from chainsim.results.figures.money.totals import condense
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.credit import spliced
@@ -46,7 +47,6 @@ LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""
 _HISTORY: Final = frozenset((kinds.PAYMENT, kinds.REFERENCE, kinds.QUEUE))
 """The kinds of ledger entry that record when, and in which order, payments arrived."""
-_HARMS: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
 _SELF_CONTAINED: Final = ("payment", "transfer")
 """The kinds of row that nothing changes once they have ended, unlike a refused bid."""
 
@@ -156,17 +156,24 @@ class Undisturbed:
         totals = condense(table, with_parties=False)
         lines = punctual.added_to(totals.totals)
         lines.sort(key=lambda line: (line.asset in table.units, line.asset))
-        harms: set[Harm] = {harm for harm in _HARMS if totals.count(harm)}
-        if any(day.overnight for day in table.credit):
-            harms.add("owed overnight")
+        totals = replace(totals, total_harm=total_harm(whole, self._valuation))
+        # As in a full run, what an order rightly blocks is no harm. Only the setbacks show that.
+        if any(row.blocked_by for row in table.rows):
+            totals = replace(totals, setbacks=setbacks_of(table))
+        harms: dict[Harm, bool] = {
+            "failed": totals.has_failures("unpaid", "failed", "unsold"),
+            "late": totals.count("late") > 0,
+            "owed overnight": any(day.overnight for day in table.credit),
+            "open": totals.count("open") > 0 and not totals.waits_only_for_orders,
+        }
         return Money(
-            harms=tuple(harm for harm in get_args(Harm) if harm in harms),
+            harms=tuple(harm for harm, is_found in harms.items() if is_found),
             totals=tuple(lines),
             queue_overflow=totals.queue_overflow,
             units=totals.units,
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, self._valuation),
-            total_harm=total_harm(whole, self._valuation),
+            total_harm=totals.total_harm,
             has_queue=has_queue(requests),
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,

@@ -32,6 +32,8 @@ class Races:
         self._setup: Final = setup
         self._table: Final = table
         self._orders: Final = list(_orders(setup, requests))
+        self.due: Final = [(setup.clients[row.client], row.due_us) for row, _ in self._orders]
+        """The party that gives each order, and its planned time."""
         late_us = setup.measurement.service.late_us
         self._near_orders: Final = Spans.merged(
             (order.due_us - late_us, _end_us(order) + late_us) for order, _ in self._orders

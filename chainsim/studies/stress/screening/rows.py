@@ -81,7 +81,7 @@ class Screening:
             return Undisturbed(self.setup, self._pace)
 
     @cached_property
-    def _races(self) -> Races:
+    def races(self) -> Races:
         return Races(self.setup, self.baseline.requests, self.baseline.table)
 
     @property
@@ -89,7 +89,7 @@ class Screening:
         """The reason why this market's rows can't be screened, if there is one."""
         if self._refusal is None and self.baseline.changes_validators:
             return NeedsFullRuns("the ledger changes its validators during the run")
-        if self._refusal is None and self._races.without_outage:
+        if self._refusal is None and self.races.without_outage:
             return NeedsFullRuns(
                 "screening can't judge the race between an authority's order and what it blocks, "
                 "which this market has even without an outage"
@@ -150,7 +150,7 @@ class Screening:
                 route.advance(_start_us(scenario))
             halt_us = schedules[index].longest_halt_us(scenario.duration)
             money = replace(route.estimate(schedules[index]), screening_path=route.name)
-            meets_order = bool(scenario.faults) and self._races.meets_order(
+            meets_order = bool(scenario.faults) and self.races.meets_order(
                 _start_us(scenario), schedules[index], route.market
             )
             rows[index] = screened_row(point, scenario.seed, money, halt_us), meets_order

@@ -91,18 +91,22 @@ class OutageSearch:
                 lambda: self._report(1),
             )
         picks = dict.fromkeys(found.chosen)
+        beyond_budget = dict.fromkeys(found.beyond_budget)
         if found.to_screen:
-            picks.update(dict.fromkeys(self._winners(screening, faults, found)))
-        searched = Searched(*key, tuple(picks), found.tried, tuple(found.beyond_budget))
+            winners, racing = self._screen(screening, faults, found)
+            picks.update(dict.fromkeys(winners))
+            # An unreliable estimate doesn't rule a start out, so it still counts as untried.
+            beyond_budget.update(dict.fromkeys(pick[0] for pick in racing if pick not in picks))
+        searched = Searched(*key, tuple(picks), found.tried, tuple(beyond_budget))
         if self._journal:
             self._journal.add_search(searched)
         return searched
 
-    def _winners(
+    def _screen(
         self, screening: Screening, faults: Mapping[Target, Fault], found: Finalists
-    ) -> Iterator[Pick]:
-        """Screen the finalists. Yield the worst and the largest failure of each target, and those
-        that would be quoted."""
+    ) -> tuple[list[Pick], list[Pick]]:
+        """Screen the finalists. Return the winners, and all that could meet an order. The winners
+        are the worst and the largest failure of each target, and those that would be quoted."""
         market, picks = screening.setup.scenario, found.to_screen
         tasks = {}
         outages = {}
@@ -125,13 +129,14 @@ class OutageSearch:
         with Forks[RunRow](self._jobs, lambda: self._report(0)) as forks:
             screening.screen(tasks, forks, partial(keep, reliable), partial(keep, racing))
         pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
+        winners: list[Pick] = []
         # The starts that could meet an order are too many to run in full. They compete only with
         # each other, so that an estimate which is too high displaces no reliable one.
         for rows in filter(None, (reliable, racing)):
             ordered = [rows[number] for number in sorted(rows)]
             ranking = Ranking(self._figure or HELD_UP, ordered, outages=outages)
-            for row in _worst_rows(ranking, found.rivals):
-                yield pick_of[row.point]
+            winners += (pick_of[row.point] for row in _worst_rows(ranking, found.rivals))
+        return winners, [picks[number] for number in sorted(racing)]
 
 
 def _worst_rows(ranking: Ranking, rivals: Mapping[Target, int]) -> Iterator[RunRow]:

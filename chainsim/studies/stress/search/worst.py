@@ -73,7 +73,8 @@ class Finalists(NamedTuple):
     to_screen: list[Pick]
     """The starts among which screening decides."""
     chosen: list[Pick]
-    """The starts that the sketch alone has chosen, because screening is too dear or impossible."""
+    """The starts that become rows in any case: those that keep an order from arriving, and those
+    that the sketch alone has chosen, because screening is too dear or impossible."""
     tried: int
     """The number of starts that were considered."""
     beyond_budget: list[Target]
@@ -145,6 +146,7 @@ def finalists(
             chosen.append((target, start_us))
     rivals = {}
     for target, fault in faults.items():
+        chosen += ((target, us) for us in search.before_orders(_unserved(screening, fault)))
         schedule = screening.probe.schedule([fault])
         if schedule.doubled:
             leaders = screening.setup.context.committee.leaders
@@ -201,6 +203,7 @@ class _Search:
         self._ranked: Final = ranked
         self._timing: Final = Timing(setup.scenario, latest_us)
         self._instructions: Final = instructions_of(setup.plan, valuation)
+        self._orders: Final = screening.races.due
         rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.tolerance_us)
         self._sketch: Final = Sketch(
             screening.baseline, setup.genesis, valuation, self._timing.closes_us, rule
@@ -262,6 +265,15 @@ class _Search:
         trades = [start for start in starts if not start.is_payment and start.weight]
         others = [start for start in starts if not start.weight]
         return [*spread(trades, self._side_finalists), *spread(others, self._side_finalists)]
+
+    def before_orders(self, unserved: Mapping[str, Spans]) -> Iterator[int]:
+        """Yield the last start before each order whose party the outage leaves unserved. The order
+        then arrives as late as it can, and only a full run shows what escapes in the meantime."""
+        for party, due_us in self._orders:
+            if party in unserved:
+                start_us = self._timing.before(due_us, max(unserved[party])[1])
+                if start_us is not None:
+                    yield start_us
 
     def worst_starts(self, tried: _Tried, count: int) -> Iterator[int]:
         for key in _keys(tried.harms.values(), [self._ranked, "failed"]):
