@@ -25,7 +25,6 @@ from scenarios.syntax.typed_line import split_line, unquoted
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
-LOG_STEP: Final = 10
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
 """Key -> page step in the help, in menus, in an opened block and in a page of ``show``."""
 WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
@@ -110,6 +109,7 @@ class App(Controls):
         elif not self.player.cancel_seek():
             self._filter, self._log_back, self._message = "", 0, ""
             self._chosen = self._zoom_us = None
+            self._history_page = 0
 
     def quit(self) -> None:
         """Closes the overlay, or quits if none is open."""
@@ -226,8 +226,8 @@ KEYS: Final[dict[str, Key]] = {
     "u": Key(App.undo, "undo your last fault or command"),
     "w": Key(App.write, "save the run, with your changes, as a scenario file"),
     "/": Key(App.ask_filter, "filter the events (empty: important events only)"),
-    "page-up": Key(lambda app: app.scroll(LOG_STEP), "older events"),
-    "page-down": Key(lambda app: app.scroll(-LOG_STEP), "newer events"),
+    "page-up": Key(lambda app: app.scroll(1), "more history, or older events"),
+    "page-down": Key(lambda app: app.scroll(-1), "newer ones"),
     "?": Key(lambda app: app.toggle("help"), "show this help"),
     "q": Key(App.quit, "quit"),
 }

@@ -19,6 +19,7 @@ from chainsim.dashboard.drawing.terminal import (
     KeyReader,
     Terminal,
     color_system,
+    has_light_background,
     opened,
     shows_unicode,
 )
@@ -67,7 +68,10 @@ class Watcher:
     def __init__(self, app: App, terminal: Terminal) -> None:
         self._app: Final = app
         self._terminal: Final = terminal
-        self._screen: Final = Screen(Painter(color=color_system(), unicode=shows_unicode()))
+        painter = Painter(
+            color=color_system(), unicode=shows_unicode(), is_light=has_light_background()
+        )
+        self._screen: Final = Screen(painter)
         self._wake = trio.Event()
 
     async def run(self) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from chainsim.dashboard.actions.command_syntax import COMMAND_LIST
 from chainsim.dashboard.app import KEYS
-from chainsim.dashboard.sentences.health import Health
+from chainsim.dashboard.model.vitals import Health
 from tests.docs.fields import meaning, table
 
 
@@ -23,5 +23,5 @@ def commands() -> str:
 
 
 def health() -> str:
-    """The verdicts that the first line can show."""
-    return table(("first line", "meaning"), [(it.name, meaning(Health, it.name)) for it in Health])
+    """The verdicts that the tile of the network can show."""
+    return table(("network", "meaning"), [(it.name, meaning(Health, it.name)) for it in Health])

@@ -32,11 +32,11 @@ def run(command: str, session: Session) -> tuple[int, str]:
     if "--live" in words:
         cheat, expel = re.findall(r"`(:\w[^`]+)`", README)
         with Person(session.folder, "-m", *words) as terminal:
-            terminal.sees("MONEY")
+            terminal.sees("╭ money")
             terminal.press(f"++{cheat}\r")
-            terminal.sees("Exchange B signed conflicting votes")
+            terminal.sees("Exchange B is Byzantine: it signed conflicting votes")
             terminal.press(f"{expel}\r")
-            screen = terminal.sees("exchange-b no longer votes", "all 4 validators take part")
+            screen = terminal.sees("exchange-b no longer votes", "All 4 validators take part")
             terminal.press("q")
             return terminal.ends(), screen
     if words[0] == "make":

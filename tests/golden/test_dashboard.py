@@ -20,6 +20,7 @@ from tests.unit.dashboard.support import (
     screen,
     small,
     table_row,
+    tile,
     until,
 )
 
@@ -87,7 +88,7 @@ def test_programme_frames_in_calm_and_in_a_partition_match_golden_files(golden: 
     app = App(live(load("programme")), 1_000)
     until(app.run, 12_500_000)
     golden("dashboard-programme-80.txt", frame(app, 80, 24))
-    golden("dashboard-programme-160.txt", frame(app, 160, 45))
+    golden("dashboard-programme-160.txt", frame(app, 160, 48))
     press(app, *":partition ministry,central-bank", "enter", "escape")
     until(app.run, 25_000_000)
     golden("dashboard-programme-halted-80.txt", frame(app, 80, 24))
@@ -113,16 +114,14 @@ def test_last_overlay_page_matches_golden_file(golden: Golden, key: str, name: s
 
 
 @pytest.mark.parametrize("size", [(40, 10), (60, 16), (79, 23), (109, 33), (170, 45), (300, 90)])
-def test_status_lines_are_shown_at_every_supported_size(size: tuple[int, int]) -> None:
+def test_tiles_are_shown_at_every_supported_size(size: tuple[int, int]) -> None:
     app = App(live(small(SPLIT)), 1_000)
     for at_us in (0, 1_500_000, 3_500_000):
         until(app.run, at_us)
         text = screen(app, *size)
         assert first_line(text).startswith(("STARTING", "HEALTHY", "STOPPED"))
-        if size[1] >= 16:  # lower screens have room only for what happens now
-            assert "MONEY" in text
-        if size[1] >= 23:
-            assert "QUORUM" in text
+        assert tile(text, "money").startswith("SAFE; ")
+        assert " need 3" in tile(text, "quorum")
         for key in ("?", "enter", "b"):
             app.press(key)
             screen(app, *size)
@@ -136,7 +135,7 @@ def test_too_small_terminal_shows_a_size_notice() -> None:
 def test_selected_validator_leaves_its_joined_row() -> None:
     text = resolved_toml(small()).partition("[[validators]]")[0]
     scenario = load_text(f"validators = 40\n{text}")
-    app = App(live(scenario), 1_000)
+    app = in_view(App(live(scenario), 1_000), "consensus")
     until(app.run, 400_000)
     app.press("v")
     assert not table_row(screen(app, 80, 24), "v39")

@@ -28,7 +28,7 @@ class Screen(pyte.Screen):
     """A pyte screen that renders faint text, which pyte lacks, as grey."""
 
     def select_graphic_rendition(self, *attributes: int, **_: object) -> None:
-        colored = any(30 <= each <= 38 or 90 <= each <= 97 for each in attributes)
+        colored = any(30 <= each <= 38 or each == 48 or 90 <= each <= 97 for each in attributes)
         faint = [90 if each == 2 else each for each in attributes]
         super().select_graphic_rendition(*(attributes if colored else faint))
 

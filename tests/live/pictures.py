@@ -15,32 +15,23 @@ from pathlib import Path
 from typing import NamedTuple
 
 from pyte.screens import Char
+from rich.color import parse_rgb_hex
 from rich.console import Console
 from rich.style import Style
 from rich.terminal_theme import TerminalTheme
 from rich.text import Text
 
+from chainsim.dashboard.panels import palette
 from tests.live.person import ROOT, Person
 
 FOLDER = ROOT / "docs" / "pictures"
 
 DARK = TerminalTheme(
-    (24, 26, 31),
-    (208, 211, 217),
-    [
-        (24, 26, 31), (224, 85, 97), (120, 190, 110), (222, 180, 90),
-        (90, 150, 230), (200, 120, 210), (80, 190, 200), (208, 211, 217),
-    ],
-    [
-        (110, 116, 128), (240, 100, 110), (140, 210, 125), (240, 200, 110),
-        (115, 170, 245), (215, 140, 225), (105, 210, 220), (240, 242, 246),
-    ],
-)  # fmt: skip
+    parse_rgb_hex(palette.DARK.background), parse_rgb_hex(palette.DARK.text), [(0, 0, 0)] * 8
+)
+"""The window around the screen. The dashboard paints every cell in its own colours."""
 
 FONTS = re.compile(r"@font-face \{.*?\}\s*", re.DOTALL)
-
-NAMES = {"brown": "yellow", "brightbrown": "bright_yellow"}
-"""Maps pyte's colour names to rich's, where they differ."""
 
 
 class Shot(NamedTuple):
@@ -67,19 +58,19 @@ PAY_ACROSS_A_SPLIT = (
 SHOTS = (
     Shot(
         "dashboard",
-        (130, 42),
+        (120, 36),
         ("run", "programme", "--fault", "crash node=primary at=20s for=10s", "--live"),
         (
             (" g33\r", ("PAUSED", ":33.000000")),
             (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
-            ("g38\r", (":38.000000", "‼ Byzantine")),
+            ("g38\r", (":38.000000", "Exchange B is Byzantine")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run programme --live: the leader has crashed, and now Exchange B cheats",
     ),
     Shot(
         "dashboard-split",
-        (160, 45),
+        (120, 36),
         ("run", "--live"),
         (*PAY_ACROSS_A_SPLIT, (":heal", (": heal",))),
         "chainsim run --live: a payment waits while the network is split",
@@ -119,11 +110,10 @@ SHOTS = (
     ),
     Shot(
         "dashboard-fork",
-        (100, 30),
+        (80, 24),
         ("run", "fork-bond", "--live"),
         (
-            ("\t\t", ("tab programme",)),
-            ("g1h\r", ("OVER", "FORK", "Branches")),
+            ("g1h\r", ("OVER", "FORKED", "two ledgers")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run fork-bond --live: two ledgers",
@@ -135,9 +125,11 @@ def take(shot: Shot) -> str:
     """Runs a shot's command and keys; returns the screen as SVG."""
     with (
         tempfile.TemporaryDirectory() as folder,
-        Person(Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size) as person,
+        Person(
+            Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size, COLORTERM="truecolor"
+        ) as person,
     ):
-        person.sees("MONEY")
+        person.sees("╭ money")
         for keys, words in shot.acts:
             person.press(keys)
             person.sees(*words)
@@ -169,14 +161,7 @@ def style(char: Char) -> Style:
 
 
 def color(name: str) -> str | None:
-    if name == "default":
-        return None
-    name = NAMES.get(name, name)
-    if len(name) == 6 and all(c in "0123456789abcdef" for c in name):
-        return f"#{name}"
-    return (
-        name.replace("bright", "bright_") if name.startswith("bright") and "_" not in name else name
-    )
+    return None if name == "default" else f"#{name}"
 
 
 def main(names: Sequence[str]) -> None:

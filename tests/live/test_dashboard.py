@@ -44,16 +44,18 @@ def summary(folder: Path) -> dict[str, object]:
 
 @pytest.mark.slow
 def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
-    answers = ("OVER", "RESULT", "NOW", "QUORUM", "MONEY", "✓ safe", "more failure")
-    always = (*answers, "─ Block ", "─ Events")
+    always = ("OVER", "result: ", "HEALTHY", "1 SPARE", "SAFE", "ENDED", "All 4 validators take")
+    consensus = (*always, "NOW", "RESULT", "─ Block ", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
-        person.sees(*always, "─ Service stopped", "┌v0 down", "─ Network")
+        person.sees(*always, "service stopped", "v0 down", "├ blocks", unless=("─ Block ",))
+        person.resize(160, 48)
+        person.sees(*always, "service stopped", "─ Block ")
         person.press("\t\t")
-        person.sees(*always, "─ Network", "─ Money", unless=("─ Service stopped",))
+        person.sees(*consensus, "─ Network", "─ Money", unless=("service stopped",))
         person.resize(80, 24)
-        person.sees(*always, unless=("─ Network", "─ Money"))
+        person.sees(*consensus, unless=("─ Network", "─ Money"))
         person.resize(200, 60)
-        person.sees(*always, "─ Checks", "─ Chain", "─ Money")
+        person.sees(*consensus, "─ Checks", "─ Chain", "─ Money")
         person.resize(30, 5)
         person.sees("too small: 30x5")
         person.press("q")
@@ -68,7 +70,7 @@ def test_a_signal_restores_the_terminal_and_saves_the_run_as_interrupted(
     tmp_path: Path, number: signal.Signals
 ) -> None:
     with start(tmp_path) as person:
-        person.sees("running x1", "height")
+        person.sees("running x1", "block")
         person.signal(number)
         assert person.ends() == 130
         assert person.restored()
@@ -79,19 +81,19 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:
     with start(tmp_path, size=(100, 30)) as person:
-        person.sees("running x1", "height")
+        person.sees("running x1", "block")
         person.press("\t\t", " ", "g", "2600ms\r")
         person.sees("PAUSED", "2.600000 of")
         person.press("\x1b[B", "\x1b[B", "c")  # down to v2, crash it
         person.sees("crash of v2 from 2.600001 s on")
         person.press(">")
-        person.sees("v2 down", "v2 is down.", "One more failure")
+        person.sees("v2 is down.", "NO SPARE")
         person.press("g", "+0.5\r")
         person.sees("PAUSED", unless=("2.600000 of",))
         person.press("c")
         person.sees("crash of v2 ends at")
         person.press("g", "20\r")
-        text = person.sees("OVER", "RESULT", "exit code 0", "4 of 4 validators take part")
+        text = person.sees("OVER", "RESULT", "exit code 0", "4 vote, need 3")
         digest = text.partition("digest ")[2][:8]
         person.press("w")
         person.sees("wrote small-live.toml")
@@ -119,7 +121,8 @@ def test_typed_payments_and_a_split_survive_rewinding_and_saving(
         for keys, words in (
             *PAY_ACROSS_A_SPLIT,
             ("\x1b[200~heal\x1b[201~\r", ("healed at",)),
-            ("g1h\r", ("OVER", "exit code 0", "bank-a: ✓ final in block")),
+            ("g1h\r", ("OVER", "result: ", "bank-a: ✓ final in block")),
+            ("\t", ("RESULT", "exit code 0")),
         ):
             person.press(keys)
             text = person.sees(*words)
@@ -138,10 +141,10 @@ def test_typed_payments_and_a_split_survive_rewinding_and_saving(
 @pytest.mark.slow
 def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "0.5", size=(120, 40)) as person:
-        person.sees("running x0.5", "height")
+        person.sees("running x0.5", "block")
         person.press(" ")
         person.sees("PAUSED")
-        person.press("+", "+")
+        person.press("\t\t", "+", "+")
         person.sees("speed x2")
         person.press("-")
         person.sees("speed x1")
@@ -149,9 +152,9 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
         before = person.sees("PAUSED", "0.700000 of").splitlines()[0]
         person.press(".", ".", ".")
         person.waits(lambda text: "PAUSED" in text and text.splitlines()[0] != before, "a step")
-        height = int(person.text.partition("height ")[2].split()[0])
+        height = int(person.text.partition("block ")[2].split()[0])
         person.press(">")
-        person.sees("PAUSED", f"height {height + 1}", "stopped at")
+        person.sees("PAUSED", f"block {height + 1} ", "stopped at")
         person.press("n")
         person.sees("stopped at 1.000000 s: crash begins: v0", "v0 is down.")
         person.press("n")
@@ -234,7 +237,7 @@ def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
         person.press("p")
         person.sees("replay of small", "PAUSED", "2.", unless=("3.000000 of",))
         person.press("g", "0.5\r")
-        person.sees("0.500000 of", "height 3", "equal to the recording so far")
+        person.sees("0.500000 of", "block 3 ", "equal to the recording so far")
         person.press("c")
         person.sees("a replay accepts no faults")
         person.press("g", "20\r")
@@ -254,7 +257,7 @@ def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
 @pytest.mark.slow
 def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path) -> None:
     with start(tmp_path) as person:
-        person.sees("running x1", "height")
+        person.sees("running x1", "block")
         for stop in (lambda: person.signal(signal.SIGTSTP), lambda: person.press("\x1a")):
             stop()
             while os.waitpid(person.process.pid, os.WUNTRACED | os.WNOHANG) == (0, 0):
@@ -265,7 +268,7 @@ def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path)
             person.raw.clear()
             person.screen.reset()
             person.signal(signal.SIGCONT)
-            person.sees("running x1", "NOW", "QUORUM")
+            person.sees("running x1", "╭ quorum", "├ history")
         person.press("\x03")  # Ctrl-C
         assert person.ends() == 130
 
@@ -273,7 +276,7 @@ def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path)
 @pytest.mark.slow
 def test_closing_the_terminal_saves_the_run_as_interrupted(tmp_path: Path) -> None:
     with start(tmp_path) as person:
-        person.sees("running x1", "height")
+        person.sees("running x1", "block")
         os.close(person.slave)
         os.close(person.master)
         assert person.process.wait(timeout=30) == 130
@@ -301,12 +304,12 @@ def test_the_dashboard_exits_on_sigcont_if_its_terminal_is_gone() -> None:
 def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     broken = (
-        "from chainsim.dashboard import layout\n"
-        "whole = layout.arrange\n"
-        "def arrange(width, lines, scene, overlay=''):\n"
+        "from chainsim.dashboard.drawing import display\n"
+        "whole = display.opening_view\n"
+        "def opening_view(scene, *arguments):\n"
         "    assert scene.now_us == 0, 'planted'\n"
-        "    return whole(width, lines, scene, overlay)\n"
-        "layout.arrange = arrange\n"
+        "    return whole(scene, *arguments)\n"
+        "display.opening_view = opening_view\n"
         "from chainsim.cli import main\n"
         "main(['run', './small.toml', '--live'])\n"
     )
@@ -343,7 +346,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", "x down", "xxx", ": v0 is down", "+ safe")
+        person.sees("PAUSED", "1.500000 of", "x v0 down", "xx", "v0 is down", "+ money -", "SAFE")
         assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves

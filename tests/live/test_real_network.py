@@ -217,17 +217,17 @@ def test_a_real_run_applies_every_fault_family_and_passes_all_checks(begin, tmp_
 def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     command = ("-m", "chainsim", "run", "./endless.toml", "--real", "--live")
     with Person(tmp_path, *command, TMPDIR=str(tmp_path / "tmp")) as person:
-        person.waits(lambda text: bool(re.search(r"real time.*height [1-9]", text)), "a block")
+        person.waits(lambda text: bool(re.search(r"block [1-9].*real time", text)), "a block")
         first = psutil.Process(person.process.pid).children()[0]
         person.press(" ")
         person.sees("only a simulation can")
         person.press("c")
-        person.sees("A quorum needs")
+        person.sees("No quorum")
         assert not first.is_running()
         person.press(":pay 1 PKR from a to b\r")
         person.sees("takes only faults and heal")
         person.press("\x15heal\r")
-        person.sees("healed at", unless=("A quorum needs",))
+        person.sees("healed at", unless=("No quorum",))
         person.press("q")
         assert person.ends() == 130
     assert left(tmp_path / "tmp") == []

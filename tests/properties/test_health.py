@@ -4,10 +4,9 @@ import pytest
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.lanes import LaneState
-from chainsim.dashboard.panels.lanes import lanes_of
+from chainsim.dashboard.model.vitals import Health, network_of, quorum_of
+from chainsim.dashboard.panels.lanes import marks_of
 from chainsim.dashboard.panels.time_axis import time_axis
-from chainsim.dashboard.sentences.health import Health, judge, troubles
-from chainsim.dashboard.sentences.situation import failures_to_pause
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.trace.records import Signed
 from scenarios.faults.process import Crash
@@ -52,7 +51,7 @@ def test_service_survives_one_crash_fewer_than_the_stated_margin(seed):
     until(run, stream.pick(range(3 * SECOND_US, 12 * SECOND_US)))
     scene = app.scene()
     if scene.margin.halted:
-        assert judge(scene)[0] is not Health.HEALTHY
+        assert network_of(scene).health is not Health.HEALTHY
         return
     spared, crashed = list(scene.margin.taking_part), []
     for _ in range(scene.margin.more - 1):
@@ -66,7 +65,7 @@ def test_service_survives_one_crash_fewer_than_the_stated_margin(seed):
 
     # Replacing a leader takes time, and with rounds every validator leads in turn.
     loses_leader = scene.info.protocol.rounds or scene.primary not in spared
-    was_warned = len(crashed) >= failures_to_pause(scene) or judge(scene)[0] is Health.STOPPED
+    was_warned = len(crashed) > quorum_of(scene).spare or network_of(scene).health is Health.STOPPED
     if not (loses_leader or was_warned):
         assert not run.service().spans(*OUTAGE_STATES).within(scene.now_us, run.now_us)
 
@@ -87,8 +86,8 @@ def test_no_lane_is_healthy_whose_validator_signs_nothing_while_the_others_decid
     if not protocol.shows_votes:  # all that shows of such a validator is that it follows
         signers = {node.id for node in scene.probe.nodes if node.executed > height}
     if run.model.height > height + 1:
-        lanes = lanes_of(scene, time_axis(scene, 60))
+        axis = time_axis(scene, 60)
         for node in set(scene.committee.ids) - signers:
-            assert lanes[node][-1][0] not in HEALTHY_LANES
-            assert node in troubles(scene)
-            assert judge(scene)[0] is not Health.HEALTHY
+            assert marks_of(scene, node, axis)[-1].state not in HEALTHY_LANES
+            assert node in scene.troubles
+            assert network_of(scene).health is not Health.HEALTHY

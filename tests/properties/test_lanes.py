@@ -1,7 +1,7 @@
 """Every cell of the dashboard's lanes and charts follows from the trace of a generated run.
 
 The oracle reads the trace file as JSON, and asks of each cell what happened in it. Some facts are
-not in that file: dead links come from their records, deeds, branches and voters from the result.
+not in that file: dead links come from their records; leaders, branches and voters from the run.
 """
 
 from __future__ import annotations
@@ -20,8 +20,11 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.panels.lanes import picture
+from chainsim.dashboard.panels.charts import charts
+from chainsim.dashboard.panels.lanes import Columns, marks_of
+from chainsim.dashboard.panels.rows import Row
 from chainsim.dashboard.panels.time_axis import time_axis
 from chainsim.testing.generator import generate
 from chainsim.trace.recorder import Recorder
@@ -34,16 +37,19 @@ from tests.unit.dashboard.support import until
 pytestmark = pytest.mark.slow
 
 Event = dict[str, Any]
-RANKS = "·▪━█~»?&_0123456789░ABCDEFGH‼'‖╳"  # noqa: RUF001
-"""The glyphs in ascending order of precedence."""
-STOPS = {"down": RANKS[-1], "paused": "‖"}
-ABSENT = {"alone": "&", "catching-up": "»", "flapping": "~", "down": ""}
+RANKS = "·▪━o=█~»?&u/░A!‖x_'"
+"""A letter for each ``LaneState``, in ascending order of precedence."""
+LETTERS = dict(zip(LaneState, RANKS, strict=True))
+STOPS = {"down": "x", "paused": "‖"}
+ABSENT = {"alone": "&", "catching-up": "»", "silent": "!", "paused": "‖", "down": ""}
+ABSENT |= dict.fromkeys(("flapping", "cut-off", "split", "few-links"), "u")
 NOT_IMPAIRING = {
     "crash", "pause", "isolate", "partition", "late-start", "power-loss", "restart", "change-view",
     "diverge", "bit-rot", "revoke-licence", "add-validator", "remove-validator", "rotate-key",
 }  # fmt: skip
+BAND_STYLES = ("fail.word", "fail.fill", "fail.pill", "solid")
 MAX_EVENTS = 60_000
-WIDTH, HEIGHT = 120, 200
+COLUMNS = Columns(24, 19, 0, 100)
 
 
 class Oracle:
@@ -65,7 +71,9 @@ class Oracle:
         for event in events:
             node, glyph = event["node"], ""
             if event["record"] == "signed":
-                glyph = {proposal: "█", **dict.fromkeys(votes, "━")}.get(event["type"], "")
+                glyph = "━" if event["type"] in (proposal, *votes) else ""
+                if event["type"] == proposal and protocol.rounds:
+                    glyph = "█"
                 if event["type"] in votes:
                     voted.add((node, event["sequence"]))
             elif event.get("event") == "view-change-started":
@@ -108,8 +116,9 @@ class Oracle:
             marks = [(node, STOPS[state]) for node, state in states.items() if state in STOPS]
             for fault in faults.values():
                 spares_some = set(committee.ids) - set(fault["nodes"])
-                if fault["active"] and fault["kind"] not in NOT_IMPAIRING and spares_some:
-                    marks += [(node, "~") for node in fault["nodes"]]
+                if fault["active"] and fault["kind"] not in NOT_IMPAIRING:
+                    glyph = "!" if fault["kind"] == "byzantine" else "~" if spares_some else "="
+                    marks += [(node, glyph) for node in fault["nodes"]]
             marks += self._separated(committee.ids, committee.quorum, dead)
             for node, glyph in marks:
                 if node in states and event["at_us"] < after["at_us"]:
@@ -126,9 +135,9 @@ class Oracle:
                 side = side.union(*map(peers, side))
             if len(side) > 1 and side not in sides:
                 sides.append(side)
-        for number, side in enumerate(sorted(sides, key=len, reverse=True), start=1):
+        for side in sides:
             if len(sides) > 1 and len(side) < quorum:
-                yield from ((node, str(number)) for node in side)
+                yield from ((node, "/") for node in side)
         for node in self._run.model.info.ids:
             if set(members) != {node} and peers(node) <= {node}:
                 yield node, "░"
@@ -169,11 +178,14 @@ class Oracle:
         return finals, waits_us
 
 
-def assert_bars(rows: list[str], values: list[Any], outages: list[bool], least: int = 1) -> None:
+def assert_bars(lines: list[Row], values: list[Any], outages: list[bool], least: int = 1) -> None:
+    rows = ["".join(text for text, _ in line)[-len(values) :] for line in lines]
+    styles = [style for text, style in lines[-1] for _ in text][-len(values) :]
     for column, (value, is_outage) in enumerate(zip(values, outages, strict=True)):
         *upper, lowest = (row[column] for row in rows)
         eighths = ceil(Fraction(value * 8 * len(rows), max(least, *values)))
-        assert (lowest == "✗") == is_outage
+        # An outage's band leaves out the cells at its ends that have results.
+        assert value or not is_outage or styles[column] in BAND_STYLES
         assert is_outage or " ▁▂▃▄▅▆▇█".index(lowest) == min(8, eighths)
         assert sum(map(" ▁▂▃▄▅▆▇█".index, upper)) == max(0, eighths - 8)
 
@@ -212,10 +224,12 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
     frames = []
     for zoom_us in (None, 3_000_000, 50_000):
         scene = replace(app.scene(), zoom_us=zoom_us)
-        rows = picture(scene, WIDTH, HEIGHT)
-        label = len(rows[-2][0][0])
-        texts = ["".join(words for words, _ in row)[label:] for row in rows]
-        frames.append((time_axis(scene, WIDTH - label).edges_us, texts[:-2]))
+        axis = time_axis(scene, COLUMNS.lane)
+        lanes = {
+            node: "".join(LETTERS[mark.state] for mark in marks_of(scene, node, axis))
+            for node in scene.info.ids
+        }
+        frames.append((axis.edges_us, lanes, charts(scene, axis, COLUMNS, 6)))
     result = run.leave()
     run.simulation.recorder.close()
     with gzip.open(path) as file:
@@ -224,13 +238,22 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
     events.sort(key=lambda event: event["at_us"])
 
     oracle = Oracle(run, events)
-    for deeds in (deeds for line in run.model.history.faults for deeds in line.deeds or ()):
-        if deeds.counts:
-            oracle.periods[deeds.node].append((deeds.first_us, deeds.last_us + 1, "‼"))
+    history = run.model.history
+    if not history.protocol.rounds:
+        ends_us = [*(lead.at_us for lead in history.leads[1:]), inf]
+        for lead, until_us in zip(history.leads, ends_us, strict=True):
+            oracle.periods[lead.node].append((lead.at_us, until_us, "█"))
+    for line in (line for line in history.faults if line.kind == "diverge"):
+        for node in scene.probe.nodes:
+            if node.diverged and node.id in line.nodes:
+                oracle.periods[node.id].append((line.from_us, inf, "~"))
     voters = scene.voters
     for absence in voters.absences:
         if glyph := ABSENT.get(absence.why, "_"):
             oracle.periods[absence.node].append((absence.from_us, absence.until_us or inf, glyph))
+    for node in scene.info.ids:
+        joined_us = next((each.from_us for each in voters.sets if node in each.members), inf)
+        oracle.periods[node].append((0, joined_us, "o"))
     for earlier, later in pairwise(voters.sets):
         for node in set(earlier.members) - set(later.members):
             returns = (it for it in voters.sets if it.from_us > later.from_us)
@@ -240,14 +263,17 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
         for node in branch.validators:
             own = (one for one in events if one["node"] == node and "header_hash" in one)
             since_us = next(one["at_us"] for one in own if one["sequence"] >= result.fork.height)
-            oracle.periods[node].append((since_us, inf, branch.name))
+            oracle.periods[node].append((since_us, inf, "A"))
     ids, outages = scene.info.ids, scene.service.outages()
-    for edges_us, texts in frames:
+    for edges_us, lanes, texts in frames:
         expected = {node: oracle.lane(node, edges_us) for node in ids}
-        assert dict(zip(ids, texts[-6 - len(ids) : -6], strict=True)) == expected
+        assert lanes == expected
         finals, waits_us = oracle.charts(edges_us)
         is_out = [
-            any(outage.from_us < until_us and from_us < outage.until_us for outage in outages)
+            any(
+                outage.from_us < until_us and (from_us < outage.until_us or not outage.is_over)
+                for outage in outages
+            )
             for from_us, until_us in pairwise(edges_us)
         ]
         assert_bars(texts[-6:-3], finals, is_out)

@@ -27,7 +27,7 @@ from tests.properties.voter_relations import (
     text_of,
 )
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.dashboard.support import cause, live, screen, tile, until
 from tests.unit.report.conftest import recorded
 
 pytestmark = pytest.mark.slow
@@ -52,7 +52,7 @@ def run(folder, text, *settings):
 def frame(text, at_s):
     app = App(live(load_text(text)), 1_000)
     until(app.run, at_s * 1_000_000)
-    return screen(app, 100, 30)
+    return screen(app, 120, 36)
 
 
 def as_older_run(summary):
@@ -69,13 +69,13 @@ def test_outputs_count_the_same_voters_and_no_block_is_decided_without_a_quorum(
 @pytest.mark.parametrize(
     ("protocol", "words"),
     [
-        (GOSSIP, "4 of 4 validators take part; 3 needed. It halts if v0 fails."),
-        (QBFT, "too many links"),
+        (GOSSIP, "NO SPARE; 4 vote, need 3; it needs v0"),
+        (QBFT, "LOST; too few links; 4 run, need 3"),
     ],
 )
 def test_validators_behind_a_bridge_take_part_only_with_gossip(protocol, words):
     star = f'kind = "partition", groups = [["v1"], ["v2"], ["v3"]], bridge = ["v0"], {BRIEFLY}'
-    assert words in label(frame(text_of(protocol, 4, star), 2), "QUORUM")
+    assert tile(frame(text_of(protocol, 4, star), 2), "quorum") == words
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_validator_that_left_the_view_alone_is_named_until_the_others_follow(tmp
     assert f"not voting v3 since {since}: it waits in a later view than the others |" in told(
         summary
     )
-    assert ": v3 is waiting alone for a new leader." in label(frame(text, 5), "DEGRADED")
+    assert cause(frame(text, 5)) == "v3 is waiting alone for a new leader."
     joined = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
     assert "not voting" not in told(run(tmp_path, joined))
 
@@ -170,7 +170,7 @@ def test_new_member_is_a_voter_only_once_it_has_caught_up(protocol, tmp_path):
     assert "3 of 5 could vote, 4 needed (v3 down; new not caught up) |" in told(summary)
     app = App(live(scenario_of(text)), 1_000)
     until(app.run, (late.from_us + late.until_us) // 2)
-    assert "new (not caught up)" in label(screen(app, 140, 30), "STOPPED")
+    assert "new is not caught up" in cause(screen(app, 140, 30)).partition("No quorum: ")[2]
 
 
 def test_new_member_that_is_cut_off_is_excluded_by_its_links(tmp_path):

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 
 Event = dict[str, Any]
 Waits = list[tuple[str, int]]
-STAGES = {"pre-prepare-accepted": "─", "prepared": "▒", "committed": "▓"}
+STAGES = {"pre-prepare-accepted": "─", "prepared": "▃", "committed": "▆"}
 OUTAGES = ("crash", "partition", "isolate", "pause")
 MAX_EVENTS = 150_000
 
@@ -142,6 +142,6 @@ def test_bars_of_a_generated_run_with_faults_match_its_stored_trace(
         place = f"{node}, block {sequence} in view {view}, at {now_us}"
         assert (list(bar.waits), bar.is_done) == (waits, has_block), place
         # The row has the parts in order; only a first part of almost no length may be left out.
-        drawn = "".join(dict.fromkeys(re.findall("[─▒▓]", text)))
+        drawn = "".join(dict.fromkeys(re.findall("[─▃▆]", text)))
         parts = "".join(STAGES[stage] for stage, _ in waits)
         assert drawn in (parts, parts[1:]), place

@@ -12,7 +12,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.sentences.situation import quorum
+from chainsim.dashboard.model.vitals import Quorum, quorum_of
 from chainsim.report.replay.observed import Observed, observe
 from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.summary.validator_rows import outage_rows
@@ -134,7 +134,7 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
             # The dashboard shows the present phase, and the record the worst one.
             seen["flapping moments"] += 1
             if voters.spare_at(at_us) >= 0 and not out.keys() >= set(scene.margin.missing):
-                yield f"at {at_us} us: {quorum(scene)!r} is worse than {out}"
+                yield f"at {at_us} us: {quorum_of(scene)!r} is worse than {out}"
             continue
         if scene.margin.halted and not scene.margin.needs_byzantine:
             halts.append((from_us, until_us))
@@ -146,18 +146,18 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
         absent = voters.absent_at(at_us)
         if doomed.intersection(validators.members):
             if scene.margin.more > max(0, voters.spare_at(at_us)):
-                yield f"at {at_us} us: {quorum(scene)!r} relies on {doomed}"
+                yield f"at {at_us} us: {quorum_of(scene)!r} relies on {doomed}"
         elif scene.margin.missing != tuple(out) or not _agree(
-            quorum(scene), size - len(absent), size, validators.quorum
+            quorum_of(scene), size - len(absent), validators.quorum
         ):
-            yield f"at {at_us} us: {quorum(scene)!r}, but the record has {counts} and {out}"
+            yield f"at {at_us} us: {quorum_of(scene)!r}, but the record has {counts} and {out}"
         # The row tells the beginning of the longest outage's lack of a quorum.
         if "no quorum" in rows and from_us == longest.origin.from_us and voters.spare_at(at_us) < 0:
             seen["rows"] += 1
             numbers = "{} of {} could vote, {} needed".format(*counts)
             named = set(re.findall(r"\b(?:v\d|new)\b", rows["no quorum"]))
             if numbers not in rows["no quorum"] or not named <= out.keys():
-                yield f"at {at_us} us: {quorum(scene)!r}, but {rows['no quorum']!r}"
+                yield f"at {at_us} us: {quorum_of(scene)!r}, but {rows['no quorum']!r}"
     seen["halts"] += bool(halts)
     seen["blocks"] += summary.height
     for proposed_us, decided_us in _decisions(observed):
@@ -183,11 +183,9 @@ def _decisions(observed: Observed) -> Iterator[tuple[int | None, int | None]]:
         yield row.sent_us, row.final_us
 
 
-def _agree(dashboard: str, voting: int, size: int, needed: int) -> bool:
-    """Whether the line QUORUM has these numbers."""
-    if halted := re.match(r"A quorum needs (\d+)", dashboard):
-        return int(halted[1]) == needed
-    return [int(number) for number in re.findall(r"\d+", dashboard)[:3]] == [voting, size, needed]
+def _agree(tile: Quorum, voting: int, needed: int) -> bool:
+    """Whether the tile has these numbers. Without a quorum, it counts only the largest side."""
+    return tile.needed == needed and (tile.spare < 0 or tile.voting == voting)
 
 
 if __name__ == "__main__":

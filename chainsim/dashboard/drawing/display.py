@@ -12,11 +12,11 @@ from chainsim.dashboard import panels
 from chainsim.dashboard.actions import commands
 from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.drawing import layout
+from chainsim.dashboard.drawing.grid import grid_of, opening_view
 from chainsim.dashboard.drawing.screen import Cell, FrameHistory
 from chainsim.dashboard.model.collector import Collector
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.margin import cut_off
 from chainsim.dashboard.model.probe import take_probe
 from chainsim.dashboard.model.programme import RegisterReader
 from chainsim.dashboard.model.prompt import Prompt
@@ -24,8 +24,9 @@ from chainsim.dashboard.model.scene import Scene, Statement, properties, stateme
 from chainsim.dashboard.panels.chain import page_rows
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows, paged
-from chainsim.dashboard.panels.headline import header, status
+from chainsim.dashboard.panels.headline import header
 from chainsim.dashboard.panels.rows import Row, cells, row, span
+from chainsim.dashboard.panels.tiles import cause, tiles
 from chainsim.dashboard.playback.pacing import show_speed
 from chainsim.dashboard.playback.player import Player
 from chainsim.results.values.spans import NEVER_US
@@ -38,6 +39,7 @@ MESSAGE_NS: Final = 8_000_000_000
 """Display time of a footer message."""
 MIN_PANEL_ROWS: Final = 3
 """A footer that would leave fewer rows covers the panels instead of shrinking them."""
+LOG_STEP: Final = 10
 ROWS_PER_RECEIPT: Final = 15
 ZOOM_FACTOR: Final = 3
 MIN_ZOOM_US: Final = 50_000
@@ -77,6 +79,10 @@ class Display:
         self._prompt: Prompt | None = None
         self._filter = ""
         self._log_back = 0
+        self._history_page = 0
+        self._first_nodes: Final = len(run.model.info.nodes)
+        self._shows_grid = True
+        """Whether the latest frame was one of the opening view's grid."""
         self._message = ""
         self._message_until_ns = 0
         self._keys: list[tuple[str, str]] = []  # each key of the help, with its description
@@ -186,9 +192,12 @@ class Display:
         else:
             self._zoom_us = NEVER_US  # also as the run goes on
 
-    def scroll(self, lines: int) -> None:
-        """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
-        self._log_back = max(0, self._log_back + lines)
+    def scroll(self, pages: int) -> None:
+        """Turns the history or the events to older pages, or back if ``pages`` is negative."""
+        if self._shows_grid and self.tab == self.run.model.info.tabs[0] and not self._filter:
+            self._history_page = max(0, self._history_page + pages)
+        else:
+            self._log_back = max(0, self._log_back + pages * LOG_STEP)
 
     def toggle(self, overlay: str) -> None:
         """Opens or closes the ``help``, ``detail`` or ``block`` overlay."""
@@ -201,20 +210,35 @@ class Display:
             words = f"too small: {width}x{height}, {smallest[0]}x{smallest[1]} is needed"
             return [(0, 0, width, ((words, ""),))]
         scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
-        bottom = footer(scene, width)[1 - height :]
+        grid = grid_of(width, height, self._first_nodes)
+        # The events and a selected block that the grid has no place for bring the consensus panels.
+        is_displaced = self._overlay or scene.filter or (scene.chosen and not grid.has_waterfall)
+        self._shows_grid = self.tab == scene.info.tabs[0] and not is_displaced
+        bottom = footer(scene, width, closes_frame=self._shows_grid)[1 - height :]
         goal = self.run.goal
         if not self._overlay and goal is not None and goal.back:
             before = self._history.nearest(goal.at_us, (width, height))
             if before is not None:
                 preview = self._rewind_preview(*before, scene, width)
                 return _with_footer(preview, bottom, width, height)
-        top = [*header(scene, width), *status(scene, width, height)]
+        top = [header(scene, width), *tiles(scene, grid.tile_widths, has_asides=grid.has_asides)]
+        top.append(cause(scene, width))
         found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
         # A prompt covers the panels, so that they keep their place when it opens.
         closed = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
         end = min(height - 1, max(height - len(closed), len(top) + MIN_PANEL_ROWS))
-        places = layout.arrange(width, range(len(top), end), scene, self._overlay)
-        self._shows_block = any(place.panel == "votes" for place in places)
+        if self._shows_grid:
+            body = opening_view(
+                scene,
+                grid,
+                end - len(top),
+                lambda name, *size: self._panels.draw(name, scene, *size),
+            )
+            places = [layout.Place("grid", 0, len(top), width, len(body), tuple(body))]
+            self._shows_block = grid.has_waterfall
+        else:
+            places = layout.arrange(width, range(len(top), end), scene, self._overlay)
+            self._shows_block = any(place.panel == "votes" for place in places)
         for place in places:
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
             found += [(place.x, y, place.width, one) for y, one in enumerate(rows, place.y)]
@@ -229,7 +253,7 @@ class Display:
         clock = scene.info.clock
         words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
         words += f"executing again: {clock.at(scene.now_us)}"
-        top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
+        top: Cell = (0, 0, width, row(span(cells(words, width), "selected")))
         return [top, *(cell for cell in frame if cell[1])]
 
     def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
@@ -255,9 +279,8 @@ class Display:
         voting, margin = run.voting, self._collector.margin(run, probe)
         running = [node.id for node in probe.nodes if node.up]
         sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
-        apart = cut_off(sides, voting.committee).difference(margin.taking_part)
         service, is_idle = run.service(), player.idle()
-        has_figures = run.over or self.tab in ("overview", "consensus")
+        has_figures = run.over or self.tab == "consensus" or bool(self._chosen or self._filter)
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
@@ -272,10 +295,10 @@ class Display:
             unable={node.id: voting.inability(node.id) for node in probe.nodes},
             margin=margin,
             groups=sides,
-            cut_off=apart,
             ledger=self._collector.ledger_status(run),
             properties=properties(run),
             service=service,
+            faults=self._collector.faults(run),
             reading=reading,
             figures=reading.rows(service),
             now_us=run.now_us,
@@ -294,6 +317,7 @@ class Display:
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,
             log_back=self._log_back,
+            history_page=self._history_page,
             footer=message,
             prompt=self._prompt,
             receipts=commands.receipts(run, receipts, is_paused=not player.playing),

@@ -1,10 +1,9 @@
-"""Places the panels according to the terminal size.
+"""Places the panels of the market view and the consensus view; ``grid`` has the opening view.
 
 There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
 above the first two. Earlier panels in a column get their preferred height first; the panel marked
-``GROWS`` takes the remaining rows. The programme view and the market view have one column, and from
-160 cells on the consensus panels beside it. The view that a run opens with has the picture of the
-lanes on top, across all columns.
+``GROWS`` takes the remaining rows. The market view has one column, and from 160 cells on the
+consensus panels beside it.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.lanes import FRAME_ROWS, picture
+from chainsim.dashboard.panels.headline import notes
 from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.panels.programme import licences, limits, warnings
 from chainsim.dashboard.panels.rows import Row
@@ -30,13 +29,8 @@ MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
 TALL: Final = 30
 """From this many rows for panels on, the blocks stand in the wider of two columns."""
-MORE_LABEL_ROWS: Final = 2
-"""The rows for further labels of faults, or for the rest of a long one."""
-MIN_LANE_ROWS: Final = 6
-"""The rows that the picture wants for its lanes and the labels of faults on a low screen."""
-MIN_LOG_ROWS: Final = 3
-MIN_LIST_ROWS: Final = 12
-"""The rows that the holdings, the due items and the deals need together."""
+MIN_PANEL_ROWS: Final = 12
+"""The rows that the notes leave for the panels, unless that leaves them fewer than three."""
 GROWS: Final = 0
 
 
@@ -63,52 +57,26 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     """
     if overlay:
         return [Place(overlay, 0, lines.start, width, len(lines))]
-    places = []
-    if rows := _picture(scene, width, len(lines)):
-        places.append(Place("lanes", 0, lines.start, width, len(rows), tuple(rows)))
+    panel_rows = MIN_PANEL_ROWS + 2 * bool(scene.fork)
+    rows = notes(scene, width, max(len(lines) - panel_rows, min(3, len(lines) - 3)))
+    places = [Place("notes", 0, lines.start, width, len(rows), tuple(rows))] if rows else []
     places += _panels(width, lines[len(rows) :], scene)
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
         # The user asks for events, so they take the place of the activity or of the tallest list.
-        activity = (place for place in places if place.panel in ("deals", "activity"))
+        activity = (place for place in places if place.panel == "activity")
         given_up = next(activity, max(places, key=lambda it: (it.rows is None, it.height)))
         places[places.index(given_up)] = msgspec.structs.replace(given_up, panel="log", rows=None)
     return places
 
 
-def _picture(scene: Scene, width: int, rows: int) -> list[Row]:
-    """The picture of the lanes, if the view has it and there is room."""
-    # On a low screen, a selected block or a search of the events needs the rows.
-    is_displaced = rows < TALL and (scene.chosen or scene.filter or scene.log_back)
-    if scene.tab != scene.info.tabs[0] or is_displaced:
-        return []
-    below = 0 if scene.info.faults[1:] else MIN_LOG_ROWS  # their labels say more than the events
-    if scene.fork:
-        below = _branches(scene)[0][2]
-    elif scene.tab == "programme":
-        below = _tokens_height(scene, width)
-        if not scene.info.faults:
-            below += 2  # the latest deal, unless the labels of faults need its rows
-    height = rows - below if rows < TALL else rows * 2 // 5
-    # Lanes that are joined say little, so the panels below give way first.
-    wanted = FRAME_ROWS + min(MIN_LANE_ROWS, len(scene.info.nodes) + bool(scene.info.faults))
-    height = max(height, min(wanted, rows - 1))
-    more = max(0, min(MORE_LABEL_ROWS, rows - height - 2))  # a title and one row stay below
-    return picture(scene, width, height, more) if height >= FRAME_ROWS + 2 else []
-
-
 def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
     top, rows = lines.start, len(lines)
-    if scene.tab == "overview" and not _has_table(scene, rows, MIN_LOG_ROWS):
-        return _column([*_branches(scene), ("log", GROWS, 2)], 0, top, width, rows)
     if scene.shows_market and width < BOTH_VIEWS:
         return _column(_market(scene, width, rows), 0, top, width, rows)
-    if scene.tab == "programme" and (width < BOTH_VIEWS or not _has_table(scene, rows, 0)):
-        return _narrow_programme(scene, width, lines)
-    if scene.tab in ("programme", "market"):
+    if scene.shows_market:
         right = max(79, width * 45 // 100)
         left = width - right - 1
-        sizes = _market(scene, left, rows) if scene.shows_market else _programme(scene, left, rows)
-        places = _column(sizes, 0, top, left, rows)
+        places = _column(_market(scene, left, rows), 0, top, left, rows)
         return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
     if width < TWO_COLUMNS:
         return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
@@ -164,49 +132,14 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
-def _has_table(scene: Scene, rows: int, others: int) -> bool:
-    """Whether the votes are shown below the picture, where other panels need ``others`` rows."""
-    return bool(scene.chosen) or rows - others >= min(table_rows(scene), MIN_TABLE_ROWS)
-
-
-def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
-    """Places the panels of the programme view, and above them the votes if there is room."""
-    places = []
-    if _has_table(scene, len(lines), _tokens_height(scene, width) + MIN_LIST_ROWS):
-        space = min(table_rows(scene), MIN_TABLE_ROWS, len(lines))
-        table = votes(scene, width, space)[: len(lines)]
-        table += [()] * (space - len(table))
-        places.append(Place("votes", 0, lines.start, width, len(table), tuple(table)))
-        lines = lines[len(table) :]
-    sizes = _programme(scene, width, len(lines))
-    if scene.fork:
-        sizes = [*_branches(scene), ("deals", GROWS, 3)]
-    return places + _column(sizes, 0, lines.start, width, len(lines))
-
-
-def _tokens_height(scene: Scene, width: int) -> int:
-    below = len(limits(scene, width)) + len(licences(scene, width))
-    return 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
-
-
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The panels of the programme view. The programme gives way to what is overdue."""
-    held = scene.market.held
-    is_stuck = bool(held) and held[0].is_overdue  # the picture already shows an outage
-    whole = _tokens_height(scene, width)
-    if rows - whole < MIN_LIST_ROWS:
-        # The rows of limits leave a line to the list, which tells of their refusals.
-        height = min(whole, rows, max(rows - 2, whole - len(limits(scene, width))))
-        if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
-            height = 1
-        return [("programme", height, height), ("due" if is_stuck else "deals", GROWS, 2)]
-    return [
-        ("programme", whole, whole),
-        ("holdings", 3 + min(len(scene.register.parties), rows // 4), 5),
-        ("due", rows // 4 if held else 3, 3),
-        ("deals", GROWS, 4),
-        ("day", 2, 2),
-    ]
+    """The programme's whole table and the parties' holdings, on a screen that is tall enough."""
+    if rows < TALL or not scene.info.has_series:
+        return []
+    below = len(limits(scene, width)) + len(licences(scene, width))
+    whole = 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
+    holdings = 3 + min(len(scene.register.parties), rows // 6)
+    return [("programme", whole, whole), ("holdings", holdings, 5)]
 
 
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
@@ -219,6 +152,7 @@ def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
         ("due", wanted, needed),
         *activity,
         ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
+        *_programme(scene, width, rows),
         ("day", rows // 4 if rows >= 28 else 3, 2),
     ]
 

@@ -38,14 +38,16 @@ class Screen:
         """Returns the terminal output that redraws the last frame as ``rows`` (non-overlapping)."""
         wanted = {(x, y, wide): one for x, y, wide, one in rows if y < height}
         out: list[str] = []
+        paint = self._painter.paint
         if self._size != (width, height):
             self._shown = {}
             self._size = (width, height)
             out.append("\x1b[0m\x1b[2J")
+            if self._painter.has_background:
+                out += [f"\x1b[{y + 1};1H{paint((), width)}" for y in range(height)]
         # Blank the areas that only the previous frame used; new rows are drawn over them.
         gone = [key for key in self._shown if key not in wanted]
-        out += [f"\x1b[{y + 1};{x + 1}H\x1b[0m{' ' * wide}" for x, y, wide in gone]
-        paint = self._painter.paint
+        out += [f"\x1b[{y + 1};{x + 1}H\x1b[0m{paint((), wide)}" for x, y, wide in gone]
         for key, one in wanted.items():
             if self._shown.get(key) == one or (not one and key not in self._shown):
                 continue

@@ -81,6 +81,11 @@ def color_system() -> str | None:
     return "256" if "256" in os.environ.get("TERM", "") else "standard"
 
 
+def has_light_background() -> bool:
+    """Whether the terminal says that its background is white, as in ``COLORFGBG=0;15``."""
+    return os.environ.get("COLORFGBG", "").rpartition(";")[2] in ("7", "15")
+
+
 def shows_unicode() -> bool:
     """Whether standard output can show more than ASCII."""
     return (sys.stdout.encoding or "ascii").lower().replace("-", "") in ("utf8", "utf16")

@@ -12,7 +12,9 @@ from chainsim.dashboard.model.market.reader import MarketReader
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.dashboard.model.probe import Probe
 from chainsim.dashboard.model.readings import Reading
+from chainsim.results.figures.highlights.fault_lines import fault_periods
 from chainsim.results.values.fork import Fork
+from chainsim.results.values.nodes import FaultLine
 
 
 class Collector:
@@ -27,6 +29,8 @@ class Collector:
         self._market: MarketReader | None = None
         self._fork: Fork | None = None
         self._fork_of: tuple[int, ...] = ()
+        self._faults: tuple[FaultLine, ...] = ()
+        self._faults_of: object = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -37,9 +41,9 @@ class Collector:
         running = [id_ for id_ in with_byzantine if id_ not in unreliable]
         key = (running, with_byzantine, cut, committee)
         if self._margin is None or key != self._margin_of:
-            known = {node.id: node.role for node in run.model.info.nodes}
-            roles = {id_: known.get(id_, "") for id_ in committee.ids}
-            measure = partial(margin, roles, gossip=voting.gossip, leaders=committee.leaders)
+            measure = partial(
+                margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
+            )
             found = measure(running, cut, committee.fault_bound)
             if found.halted:
                 best = measure(with_byzantine, cut, committee.fault_bound)
@@ -69,6 +73,21 @@ class Collector:
         if key != self._fork_of:
             self._fork, self._fork_of = forks.fork(), key
         return self._fork
+
+    def faults(self, run: LiveRun) -> tuple[FaultLine, ...]:
+        """The faults' periods as the summary would judge them now. That reads all requests, so it
+        is repeated only if a fault begins or ends, or a request may have met an untested one."""
+        if run.result is not None:
+            return run.result.faults
+        ends_us = [line.until_us for line in run.model.history.faults]
+        is_pending = any(line.untested and line.until_us is None for line in self._faults)
+        progress = (run.model.height, run.lanes.oldest_open_us) if is_pending else None
+        key = (run.executions, ends_us, progress)
+        if key != self._faults_of:
+            measurement = run.simulation.measurement
+            self._faults = fault_periods(measurement.requests(run.now_us)) if ends_us else ()
+            self._faults_of = key
+        return self._faults
 
     def market(self, run: LiveRun) -> MarketReader:
         # Each execution of the run has its own log, and so has each branch that its chain takes.

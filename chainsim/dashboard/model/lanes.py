@@ -7,18 +7,16 @@ bisection, and a frame costs the same however long the run is.
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from enum import IntEnum, auto
 from functools import lru_cache, partial
 from itertools import pairwise
-from typing import Final
+from operator import attrgetter
+from typing import Final, NamedTuple
 
-from chainsim.report.wording.network.faults import EVENTS
-from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.values.service.voters import Voters
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.trace import records
@@ -41,50 +39,66 @@ class LaneState(IntEnum):
     IDLE = auto()
     EXECUTES = auto()
     VOTES = auto()
+    OBSERVES = auto()
+    ALL_IMPAIRED = auto()
+    """A fault of all validators sets none apart, and must not hide who leads."""
     LEADS = auto()
     IMPAIRED = auto()
     CATCHES_UP = auto()
     WANTS_LEADER = auto()
     WAITS_ALONE = auto()
-    CANNOT_VOTE = auto()
+    UNLINKED = auto()
+    """Its links keep it from voting, although it reaches some validators."""
     SIDE = auto()
     CUT_OFF = auto()
     BRANCH = auto()
     CHEATS = auto()
-    """Shown as "Byzantine", from a validator's first act to its last."""
-    REMOVED = auto()
+    """A Byzantine fault is active, whether or not the validator has attacked."""
     FROZEN = auto()
     DOWN = auto()
+    CANNOT_VOTE = auto()
+    """A full disk or a halt may also end the process, and is the better reason."""
+    REMOVED = auto()
 
 
-Mark = tuple[LaneState, str]
-"""A state, and the name of the side or the branch if it is about one."""
-NO_MARK: Final[Mark] = (LaneState.IDLE, "")
-Stretch = tuple[int, int, Mark]
-"""A mark that lasts from one time until just before another."""
+_UNTROUBLED: Final = frozenset((
+    LaneState.IDLE, LaneState.EXECUTES, LaneState.VOTES, LaneState.OBSERVES, LaneState.LEADS,
+    LaneState.WANTS_LEADER, LaneState.BRANCH, LaneState.REMOVED,
+))  # fmt: skip
 
-ABSENT_STATES: Final = {
-    Inability.ALONE: LaneState.WAITS_ALONE,
-    Inability.CATCHING_UP: LaneState.CATCHES_UP,
-    Inability.FLAPPING: LaneState.IMPAIRED,
-    Inability.DOWN: LaneState.IDLE,  # ``LaneLog`` tells a crash from the wait for the first boot
-}
-"""The absences that a lane doesn't show as ``CANNOT_VOTE``."""
 
+class Mark(NamedTuple):
+    """A state, with the particulars that name it."""
+
+    state: LaneState
+    why: Inability | None = None
+    fault: int | None = None
+    """The index of the fault that impairs the validator or makes it Byzantine."""
+    side: int = 0
+    """The place of its side among those of a split, or of its branch among those of a fork."""
+    size: int = 0
+    """The number of validators on its side."""
+
+    @property
+    def is_trouble(self) -> bool:
+        return self.state not in _UNTROUBLED
+
+    @property
+    def is_apart(self) -> bool:
+        """Whether the trouble is one of dead links."""
+        return LaneState.UNLINKED <= self.state <= LaneState.CUT_OFF
+
+
+class Stretch(NamedTuple):
+    """A mark that lasts from one time until just before another."""
+
+    from_us: int
+    until_us: int
+    mark: Mark
+
+
+NO_MARK: Final = Mark(LaneState.IDLE)
 _times = partial(array, "q")
-
-
-def absent_stretches(voters: Voters) -> Iterator[tuple[NodeId, Stretch]]:
-    """Yields the times in which members took no part, and those after their removal."""
-    for absence in voters.absences:
-        state = ABSENT_STATES.get(absence.why, LaneState.CANNOT_VOTE)
-        yield absence.node, (absence.from_us, absence.until_us or NEVER_US, (state, ""))
-    former: set[NodeId] = set()
-    ends_us = [*(each.from_us for each in voters.sets[1:]), NEVER_US]
-    for validators, until_us in zip(voters.sets, ends_us, strict=True):
-        for node in former.difference(validators.members):
-            yield node, (validators.from_us, until_us, (LaneState.REMOVED, ""))
-        former.update(validators.members)
 
 
 class LaneLog:
@@ -94,7 +108,7 @@ class LaneLog:
     def __init__(self, simulation: Simulation) -> None:
         self._world: Final = simulation.world
         self._requests: Final = simulation.measurement.log
-        self._history: Final = self._requests.history
+        self.history: Final = self._requests.history
         self._voting: Final = simulation.measurement.service.voting
         self._acts: Final[dict[tuple[NodeId, LaneState], array[int]]] = defaultdict(_times)
         """The times at which each node did something that takes only an instant."""
@@ -115,10 +129,12 @@ class LaneLog:
         self._busy_us = 0
         self._idle: Final[list[tuple[int, int]]] = []
 
-        subscribe, protocol = simulation.recorder.subscribe, self._history.protocol
+        subscribe, protocol = simulation.recorder.subscribe, self.history.protocol
         if protocol.shows_votes:
             proposal, *votes = protocol.agreement
-            subscribe(records.Signed, partial(self._act, LaneState.LEADS), [proposal])
+            # Without rounds, a deposed leader that proposes in its old view leads no validator.
+            proposes = LaneState.LEADS if protocol.rounds else LaneState.VOTES
+            subscribe(records.Signed, partial(self._act, proposes), [proposal])
             subscribe(records.Signed, self._on_vote, votes)
         subscribe(records.Reached, partial(self._act, LaneState.LEADS), [LEADER_ELECTED])
         # Not the signed message: a validator signs an old one again for a peer that reboots.
@@ -135,27 +151,49 @@ class LaneLog:
     # Queries. A column lasts from one of the ``edges_us`` until just before the next.
 
     def lane(
-        self, node: NodeId, edges_us: Sequence[int], further: Sequence[Stretch] = ()
+        self, node: NodeId, edges_us: Sequence[int], stretches: Sequence[Stretch]
     ) -> list[Mark]:
-        """The mark of each column, given ``further`` stretches that only the caller knows."""
+        """The mark of each column, from a node's acts and its ``stretches``."""
         marks = [NO_MARK] * (len(edges_us) - 1)
         for state in LaneState:
             if times_us := self._acts.get((node, state)):
+                mark = Mark(state)
                 places = [bisect_left(times_us, edge_us) for edge_us in edges_us]
                 for column, (first, last) in enumerate(pairwise(places)):
                     if first < last:
-                        marks[column] = state, ""
-        for from_us, until_us, mark in (*self._stretches(node), *further):
+                        marks[column] = mark
+        for from_us, until_us, mark in (*self._terms(node, edges_us[0]), *stretches):
             first = max(0, bisect_left(edges_us, from_us + 1) - 1)
             for column in range(first, min(len(marks), bisect_left(edges_us, until_us))):
-                marks[column] = max(marks[column], mark)
+                if mark.state >= marks[column].state:
+                    marks[column] = mark
         return marks
 
-    def _stretches(self, node: NodeId) -> Iterator[Stretch]:
+    def _terms(self, node: NodeId, from_us: int) -> Iterator[Stretch]:
+        """Yields a node's times as leader. With rounds, only its proposals show them."""
+        leads = self.history.leads
+        if not self.history.protocol.rounds:
+            first = max(0, bisect_right(leads, from_us, key=attrgetter("at_us")) - 1)
+            for lead, successor in pairwise((*leads[first:], None)):
+                if lead and lead.node == node:
+                    until_us = successor.at_us if successor else NEVER_US
+                    yield Stretch(lead.at_us, until_us, Mark(LaneState.LEADS))
+
+    def conditions(self, node: NodeId) -> Iterator[Stretch]:
+        """Yields the times in which a node was stopped, or apart from the others."""
         changes = [*self._conditions[node], (NEVER_US, NO_MARK)]
         for (from_us, mark), (until_us, _) in pairwise(changes):
             if from_us < until_us and mark != NO_MARK:
-                yield from_us, until_us, mark
+                yield Stretch(from_us, until_us, mark)
+
+    @property
+    def oldest_open_us(self) -> int:
+        """When the oldest open request was offered; ``NEVER_US`` if none is open."""
+        return self._oldest_us[-1]
+
+    @property
+    def last_final_us(self) -> int:
+        return self._final_us[-1] if self._final_us else 0
 
     def reached_us(self, node: NodeId, height: int) -> int:
         """When a node first had a block of this height; ``NEVER_US`` if it has had none."""
@@ -203,7 +241,7 @@ class LaneLog:
         reached_us = self._reached_us[record.node]
         reached_us.extend([record.at_us] * (record.sequence - len(reached_us)))
         self._height = max(self._height, record.sequence)
-        history = self._history
+        history = self.history
         # Under load, a validator may trail by many blocks in whose votes it has taken part.
         has_voted = (record.node, record.sequence) in self._voted
         self._voted.discard((record.node, record.sequence))
@@ -217,14 +255,12 @@ class LaneLog:
 
     def _on_change(self, record: records.Record) -> None:
         self._note_busy(record.at_us)
-        apart, impaired = self._apart(), self._impaired()
+        apart = self._apart()
         for node in (host.id for host in self._world.validators):
             mark = apart.get(node, NO_MARK)
-            if node in impaired:
-                mark = max(mark, (LaneState.IMPAIRED, ""))
             # A process that has yet to boot for the first time has not failed.
-            if node in self._history.stops and (stop := self._history.stopped(node)):
-                mark = (LaneState.DOWN if stop == "down" else LaneState.FROZEN), ""
+            if node in self.history.stops and (stop := self.history.stopped(node)):
+                mark = Mark(LaneState.DOWN if stop == "down" else LaneState.FROZEN)
             changes = self._conditions[node]
             if not changes or changes[-1][1] != mark:
                 changes.append((record.at_us, mark))
@@ -237,25 +273,14 @@ class LaneLog:
             return marks
         sides = groups(committee.ids, dead, committee)
         is_split = sum(len(side) > 1 for side in sides) > 1
-        for number, side in enumerate(sides, start=1):
+        for number, side in enumerate(sides):
             if is_split and 1 < len(side) < committee.quorum:
-                marks |= dict.fromkeys(side, (LaneState.SIDE, str(number % 10)))
+                marks |= dict.fromkeys(side, Mark(LaneState.SIDE, side=number, size=len(side)))
         for node in (host.id for host in self._world.validators):
             peers = set(committee.ids) - {node}
             if peers and all((node, peer) in dead or (peer, node) in dead for peer in peers):
-                marks[node] = LaneState.CUT_OFF, ""
+                marks[node] = Mark(LaneState.CUT_OFF)
         return marks
-
-    def _impaired(self) -> set[NodeId]:
-        """The nodes under a lasting fault that has no state of its own. A fault of all validators
-        sets none apart, and would hide all that they do."""
-        impaired: set[NodeId] = set()
-        kinds = {line.index: line.kind for line in self._history.faults}
-        for index, nodes in self._voting.hit.items():
-            hits_all = set(nodes).issuperset(self._voting.committee.ids)
-            if kinds[index] not in (*ABSENCES, *EVENTS) and not hits_all:
-                impaired.update(nodes)
-        return impaired
 
     # Requests. The central bank's probes are not among the log's rows, and don't count.
 

@@ -7,14 +7,13 @@ halts if none of the validators in ``consensus.leaders`` is able to lead.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Mapping
+from collections.abc import Callable, Collection, Mapping
 from itertools import combinations
 from math import comb
 from typing import Final
 
 import msgspec
 
-from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import can_be_led, disconnected, sides_of, taking_part, votes
 from consensus.types import Bound, FaultBound, NodeId, quorum_size
@@ -27,7 +26,7 @@ Working = Callable[[list[NodeId]], list[NodeId]]
 
 
 class Margin(msgspec.Struct, frozen=True):
-    """The number of further validator failures that halt the network, and the roles involved."""
+    """The number of further validator failures that halt the network."""
 
     n: int
     quorum: int
@@ -38,8 +37,6 @@ class Margin(msgspec.Struct, frozen=True):
     largest group and, if that is large enough, its members with too few links."""
     more: int
     """Number of further failures that halt the network; 0 if it is halted."""
-    coalitions: tuple[Coalition, ...]
-    """The minimal sets of roles whose failure would halt the network now."""
     anyone: bool = False
     """Whether the failure of any ``more`` participating validators halts the network."""
     critical: tuple[NodeId, ...] = ()
@@ -62,7 +59,7 @@ class Margin(msgspec.Struct, frozen=True):
 
 
 def margin(
-    validators: Mapping[NodeId, str],
+    validators: Collection[NodeId],
     running: Collection[NodeId],
     cut: Collection[tuple[NodeId, NodeId]],
     bound: Bound = "byzantine",
@@ -71,11 +68,11 @@ def margin(
     leaders: Collection[NodeId] = (),
 ) -> Margin:
     """Computes how many more of the ``running`` validators can fail before no quorum is left.
-    ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to).
+    ``validators`` are in proposer order; ``cut`` lists dead links as (from, to).
     ``leaders`` are the members that may lead, if not all may."""
     n, quorum = len(validators), quorum_size(len(validators), bound)
     fault_model = FaultBound.of(bound).fault_model
-    leaders = leaders or validators.keys()
+    leaders = leaders or validators
 
     def working(left: list[NodeId]) -> list[NodeId]:
         members = taking_part(left, cut, quorum, fault_model, gossip=gossip)
@@ -86,21 +83,19 @@ def margin(
     unlinked = disconnected(validators, alive, cut, quorum, fault_model, gossip=gossip)
     missing = tuple(id_ for id_ in validators if id_ not in alive or id_ in unlinked)
     if not core and taking_part(alive, cut, quorum, fault_model, gossip=gossip):
-        return Margin(n, quorum, (), tuple(leaders), 0, (), unlinked=unlinked, lacks_leader=True)
+        return Margin(n, quorum, (), tuple(leaders), 0, unlinked=unlinked, lacks_leader=True)
     if not core:
         sides = sides_of(alive, cut, gossip=gossip)
         short = max(1, quorum - max(map(len, sides), default=0))
-        return Margin(n, quorum, (), missing, 0, (), short=short, sides=sides, unlinked=unlinked)
+        return Margin(n, quorum, (), missing, 0, short=short, sides=sides, unlinked=unlinked)
     fully_connected = not any(one in core and other in core for one, other in cut)
     more = len(core) - quorum + 1
     if fully_connected and len(leaders) == n:
-        coalitions = smallest((validators[id_] for id_ in core), more)
         critical = core if more == 1 else []
     else:
         # A listed leader that only sends takes no part, yet the network may depend on it.
         needed = [id_ for id_ in alive if id_ in core or (len(leaders) < n and id_ in leaders)]
         more = min(more, votes(needed, leaders), _failures_to_halt(needed, working, quorum))
-        coalitions = _coalitions(validators, needed, working)
         alone = (one for one in needed if not working([o for o in needed if o != one]))
         critical = list(alone) if more == 1 else []
     return Margin(
@@ -109,39 +104,10 @@ def margin(
         tuple(core),
         missing,
         more,
-        coalitions,
         anyone=more == len(core) - quorum + 1,
         critical=tuple(critical),
         unlinked=unlinked,
     )
-
-
-def cut_off(
-    groups_: tuple[tuple[NodeId, ...], ...], voters: Container[NodeId]
-) -> frozenset[NodeId]:
-    """The nodes outside the connected group with the most ``voters``; all nodes in a tie."""
-    if len(groups_) < 2:
-        return frozenset()
-    tied = votes(groups_[0], voters) == votes(groups_[1], voters)
-    return frozenset(id_ for group in groups_[0 if tied else 1 :] for id_ in group)
-
-
-def _coalitions(
-    validators: Mapping[NodeId, str],
-    core: list[NodeId],
-    working: Working,
-) -> tuple[Coalition, ...]:
-    """The minimal sets of roles whose joint failure halts the network, smallest first."""
-    roles = sorted({validators[id_] for id_ in core})
-    found: list[Coalition] = []
-    for size in range(1, len(roles) + 1):
-        for chosen in combinations(roles, size):
-            if any(set(known.groups) <= set(chosen) for known in found):
-                continue
-            left = [id_ for id_ in core if validators[id_] not in chosen]
-            if not working(left):
-                found.append(Coalition(chosen, len(core) - len(left)))
-    return tuple(sorted(found, key=lambda c: (c.members, len(c.groups), c.groups)))
 
 
 def _failures_to_halt(core: list[NodeId], working: Working, quorum: int) -> int:

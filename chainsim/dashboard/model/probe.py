@@ -15,7 +15,6 @@ from chainsim.simulation.world import World
 from consensus.rejections import Rejection
 from consensus.types import NodeId
 from nodes.touched import Deeds
-from scenarios.support.rng import PPM
 
 OPEN: Final = "·"
 CUT: Final = "✗"
@@ -31,12 +30,6 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     byzantine: bool
     diverged: bool = False
     """Whether its ledger is wrong. Its votes then help only until the next checkpoints."""
-    loses_fsyncs: bool
-    """Whether the disk acknowledges fsyncs without making writes durable."""
-    slow: int
-    """CPU slowdown factor; 1 is normal speed."""
-    slow_disk: int
-    """Fsync slowdown factor; 1 is normal speed."""
     epoch: int
     """Epoch of the newest committee that the validator knows."""
     view: int
@@ -92,9 +85,6 @@ def _node(world: World, host: SimHost) -> NodeProbe:
         paused=host.paused,
         byzantine=world.faults.is_hostile(host),
         diverged=world.faults.miscalculations.has_diverged(host.id),
-        loses_fsyncs=host.disk.lies,
-        slow=host.factor_ppm // PPM,
-        slow_disk=host.fsync_factor_ppm // PPM,
         epoch=0 if node is None else node.committee.epoch,  # type: ignore[attr-defined]
         view=view,
         active=active,

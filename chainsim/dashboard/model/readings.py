@@ -37,8 +37,6 @@ class Reading:
             tables = result.measures.tables if result else measurement.tables(run.now_us)
         self.requests: Final = tables.requests
         self.changes: Final = result.changes if result else None
-        self.faults: Final = result.faults if result else ()
-        """The faults' periods once the run is over. Until then, a request may still meet them."""
         self._figures: Final[dict[str, Measured | None]] = {}
         self._place: Final = run.place
         self._size: Final = max(len(self.requests.rows), len(self.requests.planned))

@@ -12,7 +12,7 @@ import msgspec
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.model.ballots import Ballot, Bar
 from chainsim.dashboard.model.facts import RunInfo, Tab, stamp
-from chainsim.dashboard.model.lanes import LaneLog
+from chainsim.dashboard.model.lanes import LaneLog, Stretch
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
@@ -21,6 +21,7 @@ from chainsim.dashboard.model.probe import NodeProbe, Probe
 from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
+from chainsim.dashboard.model.stretches import stretches_of
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.report.wording.network.fork import ForkAccount, account_of
 from chainsim.report.wording.outcome import harms, verdict
@@ -31,8 +32,9 @@ from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.outcome import Tone
-from chainsim.results.values.service.periods import Service
+from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.service.voters import Voters
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
@@ -41,7 +43,8 @@ from consensus.types import Committee, NodeId, Sequence, View
 from scenarios.schema import LONG_RUN_US, Scenario
 
 MIN_AXIS_US: Final = 30_000_000
-MIN_LANES_US: Final = 20_000_000
+WINDOWS_US: Final = (5_000_000, 10_000_000, 20_000_000)
+"""The times that the lanes cover in turn while a run is young. The last one then stays."""
 
 
 class Property(msgspec.Struct, frozen=True):
@@ -66,11 +69,13 @@ class Property(msgspec.Struct, frozen=True):
 
 
 class Statement(NamedTuple):
-    """A status line with a verdict; one without a label continues the previous line."""
+    """A note with a verdict; one without a label adds to the result."""
 
     label: str
     tone: Tone
     text: str
+    brief: str = ""
+    """A wording for the row of keys, if the text is too long for it."""
 
 
 class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -87,11 +92,11 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     margin: Margin
     groups: tuple[tuple[NodeId, ...], ...]
     """Connected components of the running nodes, the one with the most votes first."""
-    cut_off: frozenset[NodeId]
-    """The nodes outside the connected component with the most votes, unless they take part."""
     ledger: LedgerStatus
     properties: tuple[Property, ...]
     service: Service
+    faults: tuple[FaultLine, ...] = ()
+    """The periods of the faults so far, which say whether a request has met them."""
     reading: Reading
     figures: dict[str, list[Measured]]
     """The figures to show, keyed by the name of their dashboard row."""
@@ -118,6 +123,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
+    history_page: int = 0
     footer: str = ""
     """The message above the key hints."""
     prompt: Prompt | None = None
@@ -168,11 +174,27 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return [node for node in able if self.absent.get(node) is Inability.ALONE]
 
     @lazy
-    def is_serving(self) -> bool:
-        """Whether the network serves under an undisputed leader."""
-        if self.fork or self.view_change or not self.primary:
-            return False
-        return all(period.state == "serving" for period in self.service.periods[-1:])
+    def outages(self) -> list[Outage]:
+        return self.service.outages()
+
+    @lazy
+    def stretches(self) -> dict[NodeId, list[Stretch]]:
+        return stretches_of(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
+
+    def present(self, node: NodeId) -> list[Stretch]:
+        """A node's stretches that last now, the worst first."""
+        own = self.stretches.get(node, [])
+        lasting = [each for each in reversed(own) if each.from_us <= self.now_us < each.until_us]
+        return sorted(lasting, key=lambda each: -each.mark.state)
+
+    @lazy
+    def troubles(self) -> dict[NodeId, Stretch]:
+        """The members that are not well now, each with its worst trouble."""
+        worst = {}
+        for node in self.committee.ids:
+            if own := [each for each in self.present(node) if each.mark.is_trouble]:
+                worst[node] = own[0]
+        return worst
 
     @lazy
     def shown_us(self) -> int:
@@ -187,7 +209,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         if self.mode == "OVER" or self.now_us > LONG_RUN_US:
             return self.now_us
         troubled_us = min(self.now_us, since_us * 5 // 4)
-        return max(troubled_us, min(MIN_LANES_US, self.info.duration_us))
+        window_us = next((each for each in WINDOWS_US if each > self.now_us), WINDOWS_US[-1])
+        return max(troubled_us, min(window_us, self.info.duration_us))
 
     @lazy
     def axis_us(self) -> int:
@@ -267,6 +290,13 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return "" if is_electing else history.leader(self.committee, self.view)
 
     @lazy
+    def leader(self) -> NodeId:
+        """The validator that is shown as the leader. A protocol with elections has none before the
+        first, and one without leaders never has."""
+        is_unknown = self.info.protocol.elects and not self.model.history.elected
+        return "" if is_unknown else self.primary
+
+    @lazy
     def voting(self) -> tuple[NodeProbe, ...]:
         """The running committee members that have entered the current epoch."""
         committee = self.committee
@@ -311,8 +341,10 @@ def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
 def statements(result: RunResult) -> list[Statement]:
     """The dashboard's RESULT lines; unless the run failed or forked, its warnings come first."""
     outcome, code = outcome_of(result), int(result.exit_code)
-    closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
-    closing += "; settled" if result.ended == "settled" else "; time is up"
+    conclusion = verdict.conclusion(outcome, code)
+    closing = f"{conclusion}, exit code {code}; digest {result.digest[:8]}"
+    if result.ended != "settled":
+        closing += "; time is up"
     phrases = [phrase.text for phrase in concern_phrases(result)]
     phrases += missed_aside(result)
     concerns = "; ".join(
@@ -320,7 +352,7 @@ def statements(result: RunResult) -> list[Statement]:
     )
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     return [
-        Statement("RESULT", outcome.tone, first),
+        Statement("RESULT", outcome.tone, first, f"{conclusion}, exit {code}"),
         *(Statement("", outcome.tone, it) for it in rest),
     ]
 

@@ -79,6 +79,8 @@ class ViewModel:
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.receipts: Final[deque[notices.Business]] = deque(maxlen=NEWS_KEPT)
+        self.milestones: Final[list[Accused | notices.Notice]] = []
+        """The first proof against each validator, and the changes of the validator set."""
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -153,7 +155,8 @@ class ViewModel:
         """Announces a new validator set when the first node enters it, and when a newcomer does."""
         changes = list(reconfigurations(self.history))
         for change in changes[self._announced :]:
-            self._mark_notable(notices.of_seats(change, self.info))
+            self.milestones.append(notices.of_seats(change, self.info))
+            self._mark_notable(self.milestones[-1])
         self._announced = len(changes)
         behind: set[NodeId] = set()
         for change in changes:
@@ -235,6 +238,8 @@ class ViewModel:
         self._log(record)
         key = (record.culprit, record.kind)
         if self.history.is_honest(record.node) and key not in self.accused:
+            if all(culprit != record.culprit for culprit, _ in self.accused):
+                self.milestones.append(record)
             self.accused[key] = None
             self.news.append(record)
             self.notable.append(record.at_us)

@@ -15,10 +15,13 @@ from chainsim.dashboard.panels import (
     day,
     deals,
     events,
+    history,
     market,
     money,
     network,
     programme,
+    tokens,
+    votes,
 )
 from chainsim.dashboard.panels.rows import Row, heading
 
@@ -79,8 +82,12 @@ PANELS: Final[dict[str, Panel]] = {
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
     "programme": Panel("", programme.programme, _programme_key),
-    "holdings": Panel("Parties", programme.holdings, _parties_key),
-    "deals": Panel("Activity", deals.deals, _programme_key),
+    "holdings": Panel("Holdings", programme.holdings, _parties_key),
+    "deals": Panel("", deals.deals, _programme_key),
+    "history": Panel("", history.history),
+    "tokens": Panel("", tokens.tokens, lambda scene: (_programme_key(scene), scene.fork)),
+    "blocks": Panel("", chain.blocks, lambda scene: (scene.model.height, scene.today)),
+    "votes": Panel("", votes.votes),
     "due": Panel("Due", market.due, _market_key),
     "activity": Panel("Activity", market.activity, _market_key),
     "parties": Panel("Parties", market.parties, _parties_key),
@@ -138,10 +145,8 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note = f": totals at {scene.info.clock.time(scene.reading.requests.end_us)}"
     if name == "parties":
         note = f": {len(scene.market.parties):,}, troubled ones first"
-    if name == "deals" and scene.fork:
-        note = " before the fork"
     if name == "holdings":
-        note = f": {len(scene.register.parties):,}, troubled ones and holders first"
+        note = f" of {len(scene.register.parties):,} parties, troubled ones and holders first"
     if name == "day" and not scene.info.clock.is_real:
         title = "The run"
     if name == "due" and (until_us := scene.market.extended_until_us):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Final, NamedTuple
 
 from rich.cells import cell_len
@@ -10,7 +11,8 @@ from chainsim.chain.browse.layout import Screen, text_lines
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
-from chainsim.dashboard.panels.rows import Row, cells, row, span
+from chainsim.dashboard.panels.market import short_time
+from chainsim.dashboard.panels.rows import Row, cells, row, rule, span, spread
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
@@ -21,6 +23,8 @@ from nodes.ledger.values.codes import OK
 
 MAX_LISTED: Final = 3
 """The rows below each block of the list, so that a full block doesn't displace all others."""
+HASH_WIDTH: Final = 76
+"""The width from which the opening view's list has room for hashes."""
 
 
 class ReceiptLine(NamedTuple):
@@ -49,13 +53,13 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     """Draws the blocks from the selected or the newest one backwards."""
     model = scene.model
     selected = scene.chosen[0] if scene.chosen else None
-    blocks = [block for block in model.blocks if block.height <= (selected or model.height)]
-    blocks = blocks[-1:-height:-1]
-    times = scene.stamps([block.at_us for block in blocks], 1 if scene.info.clock.is_real else 2)
+    shown = [block for block in model.blocks if block.height <= (selected or model.height)]
+    shown = shown[-1:-height:-1]
+    times = scene.stamps([block.at_us for block in shown], 1 if scene.info.clock.is_real else 2)
     at = scene.info.say("time view")
     at = at.rjust(max(map(len, times), default=8) + 5)
     rows = [row(span(f" height {at} hash     txs refused executed", "head"))]
-    for block, time in zip(blocks, times, strict=True):
+    for block, time in zip(shown, times, strict=True):
         rows.append(_summary(scene, block, time, is_selected=block.height == selected))
         if len(rows) >= height:
             break
@@ -64,6 +68,27 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     if len(rows) == 1:
         rows.append(row(span("  no block yet", "dim")))
     return rows
+
+
+def blocks(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the newest blocks for the opening view, each with its first receipt."""
+    rows = [rule(row(span(" blocks ", "title")), (), width)]
+    digits = len(str(scene.model.height))
+    for block in islice(reversed(scene.model.blocks), height - 1):
+        content, text = block.content, span("")
+        if content and (content.receipts or content.system_receipts):
+            line = _line(content, 0, scene.model.subjects)
+            text = span(f"refused: {line.text}", "warn") if line.refusal else span(line.text)
+        digest = f"  {block.hash[:4].hex()}" if width >= HASH_WIDTH else ""
+        rows.append(
+            row(
+                span(f" {short_time(scene, block.at_us):>8} ", "dim"),
+                span(f"{block.height:>{digits}}", "lead"),
+                span(f"{digest} {block.transactions:>3} tx  ", "dim"),
+                text,
+            )
+        )
+    return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 
 
 def _summary(scene: Scene, block: BlockRow, time: str, *, is_selected: bool) -> Row:

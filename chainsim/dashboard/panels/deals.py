@@ -1,4 +1,4 @@
-"""The programme view's activity: one line for each settled deal, refusal and expiry."""
+"""The opening view's trades: one line for each settled deal, refusal and expiry."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import short_time
-from chainsim.dashboard.panels.rows import Row, row, span
+from chainsim.dashboard.panels.rows import Row, row, rule, span
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.receipts import explained
@@ -50,16 +50,17 @@ class Line(NamedTuple):
 
 def deals(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the latest lines, the newest first. Only those that fit are worded."""
-    rows: list[Row] = []
+    title = " trades before the fork " if scene.fork else " trades "
+    rows = [rule(row(span(title, "title")), (), width)]
     for business in reversed(scene.model.receipts):
         for line in islice(lines_of(scene, business), height - len(rows)):
-            when = f" {short_time(scene, business.at_us)} "
-            mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "bad")
+            when = f" {short_time(scene, business.at_us):>8} "
+            mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
             text = mark + line.fitting(width - len(when + mark))
             rows.append(row(span(when, "dim"), span(text, style)))
         if len(rows) == height:
             break
-    return rows or [row(span(" no recent deal", "dim"))]
+    return rows if rows[1:] else [*rows, row(span(" no recent deal", "dim"))]
 
 
 def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
@@ -104,8 +105,9 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[str]:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)
     buyer, seller = scene.info.party(buyer), scene.info.party(seller)
-    aligned = f"{buyer:<10} buys {quantity:>16} {deal.asset:<5} at {quote:>8} from {seller}"
-    return [aligned, f"{buyer} buys {quantity} {deal.asset} at {quote} from {seller}"]
+    aligned = f"{buyer:<10} buys {quantity:>17} {deal.asset:<5}"
+    plain = f"{buyer} buys {quantity} {deal.asset} at {quote}"
+    return [f"{aligned} at {quote:>8} from {seller}", f"{aligned} {quote:>8}", plain]
 
 
 def _at_holder_limit(detail: str, subjects: Subjects) -> str:

@@ -11,8 +11,18 @@ from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import waterfall
-from chainsim.dashboard.panels.lanes import legend
-from chainsim.dashboard.panels.rows import Row, heading, row, span, wrapped
+from chainsim.dashboard.panels.headline import TONES
+from chainsim.dashboard.panels.lanes import LEGEND as LANE_LEGEND
+from chainsim.dashboard.panels.rows import (
+    Row,
+    fitting,
+    heading,
+    length_of,
+    row,
+    span,
+    spread,
+    wrapped,
+)
 from consensus.declaration import Declaration
 from scenarios.errors import printable
 
@@ -54,11 +64,12 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
     """The hints of the current view, the most useful first."""
     tab = scene.info.tab_after(scene.tab)
     first = {"?": "help", "tab": tab, ":": "command", "space": "pause", "f": "faults"}
-    if scene.tab == "programme":
-        return list((first | dict(HINTS)).items())
+    hints = first | dict(HINTS)
     if scene.shows_market:
-        return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
-    return [HINTS[0], ("tab", tab), *HINTS[1:]]
+        return [hint for hint in hints.items() if hint[0] not in MARKET_LACKS]
+    if scene.tab == "consensus":
+        return [HINTS[0], ("tab", tab), *HINTS[1:]]
+    return list(hints.items())
 
 
 def _usable_hints(scene: Scene) -> Iterator[tuple[str, str]]:
@@ -68,14 +79,17 @@ def _usable_hints(scene: Scene) -> Iterator[tuple[str, str]]:
             yield key, what
 
 
-def footer(scene: Scene, width: int) -> list[Row]:
+def footer(scene: Scene, width: int, *, closes_frame: bool = False) -> list[Row]:
     """Draws the receipts of typed verbs, and then the prompt, or any message and the keys."""
     rows = []
     for text, style in scene.receipts:
         rows += _note_rows(text, style, width)
     if scene.prompt is not None:
         return rows + _prompt_rows(scene.prompt, width)
-    return [*rows, *_note_rows(scene.footer, "warn", width), _key_row(scene, width)]
+    keys = _key_row(scene, width, " ")
+    if closes_frame:
+        keys = row(span("╰", "rule"), *_key_row(scene, width - 2, "─"), span("╯", "rule"))
+    return [*rows, *_note_rows(scene.footer, "warn", width), keys]
 
 
 def _note_rows(text: str, style: str, width: int) -> list[Row]:
@@ -89,20 +103,33 @@ def _prompt_rows(prompt: Prompt, width: int) -> list[Row]:
     before, after = f"{prompt.label}: {prompt.before}"[-width:], prompt.after or " "
     while cell_len(before) > width - 2:  # keep the cursor visible
         before = before[1:]
-    line = row(span(f" {before}", "strong"), span(after[0], "selected"), span(after[1:], "strong"))
+    line = row(span(f" {before}", "strong"), span(after[0], "lead.pill"), span(after[1:], "strong"))
     return [*rows, *_note_rows(prompt.note, "warn", width), line]
 
 
-def _key_row(scene: Scene, width: int) -> Row:
-    """As many key hints as fit."""
-    spans = [span(" q", "key"), span(" quit", "dim")]
-    space = width - len(" q quit")
+def _key_row(scene: Scene, width: int, filler: str) -> Row:
+    """The result, if there is one, and before it as many key hints as fit."""
+    result = _result(scene, width - len(" q quit  ? help "))
+    keys = row(span(" q", "key"), span(" quit ", "dim"))
+    space = width - length_of(keys) - length_of(result)
     for key, what in _usable_hints(scene):
         space -= len(key) + len(what) + 3
         if space < 0:
             break
-        spans += [span(f"  {key}", "key"), span(f" {what}", "dim")]
-    return row(*spans)
+        keys += row(span(f" {key}", "key"), span(f" {what} ", "dim"))
+    return spread(keys, result, width, (filler, "rule"))
+
+
+def _result(scene: Scene, width: int) -> Row:
+    """The run's result or, for a replay, whether it matches the recording."""
+    for label, tone, text, brief in reversed(scene.verdict):
+        if label:
+            _, style = TONES[tone]
+            # The whole text may take half of a wide row.
+            is_brief = brief and len(text) > width // 2
+            words = fitting([brief if is_brief else text], width - len(label) - 3)
+            return row(span(f" {label.lower()}: ", "dim"), span(f"{words} ", style))
+    return ()
 
 
 def help_rows(
@@ -111,7 +138,7 @@ def help_rows(
     """Draws a page of the help: the main keys and the legend, and then each key and command."""
     protocol = scene.info.protocol
     hints = [(key, "key", what) for key, what in _usable_hints(scene)]
-    parts = [_flowed(hints, width), [heading("Legend", width), *_flowed(legend(), width)]]
+    parts = [_flowed(hints, width), [heading("Legend", width), *_flowed(list(LANE_LEGEND), width)]]
     waits = [
         (glyph, style, f"wait for {what}") for glyph, style, what in waterfall.legend(scene, None)
     ]
@@ -158,8 +185,8 @@ def _votes(protocol: Declaration) -> str:
 
 
 LEGEND = (
-    "ATTACK says what Byzantine validators have done.",
-    "QUORUM says how many more failures halt the network.",
+    "SPARE counts the validators that may still fail.",
+    "STALLED means that a request waits, and no block comes.",
     "Injected faults start at once. w saves a scenario that reproduces the run.",
 )
 

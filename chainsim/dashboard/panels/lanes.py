@@ -1,252 +1,233 @@
-"""The picture of a run: a lane for each validator, and below them throughput and waiting time."""
+"""The validators of the opening view: a row for each, with its present state and its lane."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import groupby, pairwise
-from math import ceil
-from typing import Final
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.model.lanes import LaneState, Mark, Stretch, absent_stretches
+from chainsim.dashboard.model.lanes import MAX_LAG, LaneState, Mark
+from chainsim.dashboard.model.probe import NodeProbe
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.fault_labels import fault_rows, period_words, time_words
-from chainsim.dashboard.panels.rows import Row, Span, cells, heading, row, span
-from chainsim.dashboard.panels.time_axis import TimeAxis, ticks, time_axis
-from chainsim.dashboard.sentences.health import troubles
-from chainsim.results.values.service.periods import OUTAGE_STATES
-from chainsim.results.values.spans import NEVER_US
-from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import times
-from chainsim.support.text.quantities import long_duration, per_second
+from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, rule, span
+from chainsim.dashboard.panels.time_axis import TimeAxis, ticks
+from chainsim.dashboard.sentences.conditions import Names, deed_of, names_of_mark
+from chainsim.support.text.quantities import plural
 from consensus.types import NodeId
-from scenarios.values.units import HOUR_US
 
-LOOKS: Final = {
-    LaneState.DOWN: ("╳", "bad", "down"),  # noqa: RUF001
-    LaneState.FROZEN: ("‖", "bad", "frozen"),
-    LaneState.CHEATS: ("‼", "live", "Byzantine"),
-    LaneState.BRANCH: ("A B", "bad", "fork's branch"),
-    LaneState.CUT_OFF: ("░", "bad", "cut off"),
-    LaneState.SIDE: ("1 2", "fault", "side of a split"),
-    LaneState.CANNOT_VOTE: ("_", "bad", "can't vote"),
-    LaneState.WAITS_ALONE: ("&", "warn", "waits alone for a new leader"),
-    LaneState.REMOVED: ("'", "dim", "removed"),
-    LaneState.IMPAIRED: ("~", "warn", "under a fault"),
-    LaneState.LEADS: ("█", "spark", "leads"),
-    LaneState.WANTS_LEADER: ("?", "warn", "wants new leader"),
-    LaneState.CATCHES_UP: ("»", "primary", "catches up"),
-    LaneState.VOTES: ("━", "ok", "votes"),
-    LaneState.EXECUTES: ("▪", "ok", "executes"),
-    LaneState.IDLE: ("·", "dim", "idle"),
+VOTES: Final = ("━", "ok.soft")
+LEADS: Final = ("■", "lead")
+WANTS_LEADER: Final = ("?", "warn")
+IMPAIRED: Final = ("~", "warn")
+APART: Final = ("/", "apart")
+UNABLE: Final = ("×", "fail")  # noqa: RUF001
+BYZANTINE: Final = ("!", "cheat")
+OUTSIDE: Final = ("·", "dim")
+FOLD: Final = ("┆", "dim")
+LEGEND: Final = (
+    (*LEADS, "leads"),
+    (*VOTES, "votes"),
+    (*WANTS_LEADER, "wants new leader"),
+    (*IMPAIRED, "impaired"),
+    (*APART, "split or forked"),
+    (*UNABLE, "can't vote"),
+    (*BYZANTINE, "Byzantine"),
+    (*OUTSIDE, "no member"),
+    (*FOLD, "idle hours"),
+)
+"""The glyph, the style and the meaning of everything that a lane can show. The title has the first
+three, and a band names itself."""
+LOOKS: Final[dict[LaneState, Span]] = {
+    **dict.fromkeys((LaneState.IDLE, LaneState.EXECUTES, LaneState.VOTES), VOTES),
+    **dict.fromkeys((LaneState.OBSERVES, LaneState.REMOVED), OUTSIDE),
+    **dict.fromkeys((LaneState.ALL_IMPAIRED, LaneState.IMPAIRED, LaneState.CATCHES_UP), IMPAIRED),
+    **dict.fromkeys((LaneState.WANTS_LEADER, LaneState.WAITS_ALONE), WANTS_LEADER),
+    **dict.fromkeys((LaneState.UNLINKED, LaneState.SIDE, LaneState.CUT_OFF), APART),
+    **dict.fromkeys((LaneState.FROZEN, LaneState.DOWN, LaneState.CANNOT_VOTE), UNABLE),
+    LaneState.BRANCH: APART,
+    LaneState.LEADS: LEADS,
+    LaneState.CHEATS: BYZANTINE,
 }
-"""The glyph, the style and the meaning of each state, in the order of the legend."""
-OUTAGE: Final = ("✗", "alarm", "no service")
-FOLD: Final = ("/", "dim", "idle hours")
-NAMED_STYLES: Final = ("primary", "live", "warn")
+SIDE_HUES: Final = ("apart", "other")
 """Neighbouring sides and branches differ in colour as well as by their names."""
-BARS: Final = " ▁▂▃▄▅▆▇█"
-FRAME_ROWS: Final = 5
-"""The rows of the title, the lowest charts, the axis and the legend."""
-MAX_CHART_ROWS: Final = 3
-MIN_WAIT_SCALE_US: Final = 5_000_000
-"""The shortest wait that fills the chart, so that ordinary waits don't look like an outage."""
-MAX_FAULT_ROWS: Final = 4
-MIN_LANES: Final = 7
-"""The number of rows reserved for lanes before the labels of faults may use more than one row."""
-LABEL_CELLS: Final = range(20, 28)
-"""The possible widths of the column of names."""
-
-Lanes = dict[NodeId, list[Mark]]
 
 
-def legend() -> list[tuple[str, str, str]]:
-    """The glyph, the style and the meaning of everything that the picture can show."""
-    return [OUTAGE, FOLD, *LOOKS.values()]
+class Columns(NamedTuple):
+    """The widths of the parts of a validator's row, which the charts share."""
+
+    name: int
+    """With the marks before the name."""
+    state: int
+    height: int
+    """Zero on a screen without this column."""
+    lane: int
+
+    @property
+    def labels(self) -> int:
+        return self.name + self.state + self.height
 
 
-def named_style(name: str) -> str:
-    """The style of a side, a branch or a version, from its digit or letter."""
-    return NAMED_STYLES[ord(name) % len(NAMED_STYLES)]
+class Status(NamedTuple):
+    """The words for a validator's present state, and their style."""
+
+    words: str
+    style: str
+    plural: str = ""
+    """The words after a count, if they differ."""
 
 
-def picture(scene: Scene, width: int, height: int, more: int = 0) -> list[Row]:
-    """Draws the picture in at most ``height`` rows, which must exceed ``FRAME_ROWS`` by two. Spare
-    rows go to the lanes first, then to the labels of faults, and then to the charts. Only
-    labels may take ``more`` rows."""
-    longest = max(cell_len(scene.info.name(node)) for node in scene.info.ids)
-    label = max(LABEL_CELLS.start, min(longest + 4, LABEL_CELLS.stop, width * 3 // 10))
-    axis = time_axis(scene, width - label)
-    lanes = lanes_of(scene, axis)
-    spare = height - FRAME_ROWS
-    max_fault_rows = max(1, spare - min(len(lanes), MIN_LANES))
-    faults, hidden = fault_rows(scene, axis, min(MAX_FAULT_ROWS, max_fault_rows + more))
-    spare += max(0, len(faults) - max_fault_rows)
-    groups = _groups(scene, lanes, spare - len(faults))
-    spare -= len(faults) + len(groups)
-    chart_rows = min(MAX_CHART_ROWS, 1 + spare // 2, max(2, height // 8))
-
-    rows = [heading(_title(scene), width)]
-    for index, labels in enumerate(faults):
-        name = f"faults, {hidden} not shown" if hidden else "faults"
-        rows.append(row(span(cells("" if index else f" {name}", label), "dim"), *labels))
-    body: list[Row] = []
-    for group in groups:
-        marks = map(max, zip(*(lanes[node] for node in group), strict=True))
-        body.append(row(*_name(scene, group, label), *_joined(_glyphs(marks, axis))))
-    for name, glyphs in _charts(scene, axis, chart_rows):
-        body.append(row(span(cells(f" {name}", label), "dim"), *_joined(glyphs)))
-    scale = cells(f" {long_duration(axis.step_us)} per cell", label)
-    states = {state for marks in lanes.values() for state, _ in marks}
-    return [*rows, *body, row(span(scale, "dim"), ticks(scene, axis)), _legend(states, body, width)]
+LEADING: Final = Status("leads", "lead")
+VOTING: Final = Status("votes", "dim", "vote")
+CALLING: Final = Status("wants new leader", "warn", "want new leader")
+MAX_STATE_CELLS: Final = 24
 
 
-def _title(scene: Scene) -> str:
-    """Says whether the service has stopped at any time, and when."""
-    outages = scene.service.outages()
-    if not outages:
-        overload = ", but was overloaded" if scene.service.spans("saturated") else ""
-        return f"Service has not stopped{overload}"
-    longest = max(outages, key=lambda outage: outage.length_us)
-    when = period_words(scene, longest.from_us, longest.until_us)
-    if not longest.is_over:
-        when = f"{time_words(scene, longest.from_us)} until now"
-    count = f" {times(len(outages))}, longest" if outages[1:] else ""
-    return f"Service stopped{count} from {when} ({longest.length})"
+def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
+    """Draws the title, ``height`` rows of validators, and the time axis, which counts the rest."""
+    nodes = scene.probe.nodes
+    statuses = {node.id: status_of(scene, node, columns.state - 1) for node in nodes}
+    selected = scene.info.ids[scene.selected]
 
+    def rank(node: NodeId) -> tuple[bool, bool, int, bool]:
+        trouble = scene.troubles.get(node)
+        gravity = trouble.mark.state if trouble else 0
+        return node != selected, node != scene.leader, -gravity, node not in scene.committee
 
-def lanes_of(scene: Scene, axis: TimeAxis) -> Lanes:
-    """The marks of each validator in the columns up to the present."""
-    further: dict[NodeId, list[Stretch]] = {node: [] for node in scene.info.ids}
-    for line in scene.model.history.faults:
-        # The trace has a fault's deeds only once it has ended.
-        is_active = line.until_us is None
-        for deeds in line.deeds or (scene.probe.deeds.get(line.index, ()) if is_active else ()):
-            if deeds.first_us is not None and deeds.last_us is not None and deeds.node in further:
-                cheats = deeds.first_us, deeds.last_us + 1, (LaneState.CHEATS, "")
-                further[deeds.node].append(cheats)
-    for node, stretch in absent_stretches(scene.voters):
-        if node in further:  # a party can be a member without running a node
-            further[node].append(stretch)
-    if fork := scene.fork:
-        for branch in fork.branches:
-            for node in branch.validators:
-                since_us = scene.lanes.reached_us(node, fork.height)
-                further[node].append((since_us, NEVER_US, (LaneState.BRANCH, branch.name[-1])))
-    return {node: scene.lanes.lane(node, axis.edges_us, own) for node, own in further.items()}
-
-
-def _groups(scene: Scene, lanes: Lanes, height: int) -> list[list[NodeId]]:
-    """The validators of each row. If rows are short, those that are not well now come first, each
-    in its own row or else by state. The others share rows if they have had the same troubles."""
-    if len(lanes) <= height:
-        return [[node] for node in lanes]
-    selected, states = scene.info.ids[scene.selected], troubles(scene)
-    unwell: dict[object, list[NodeId]] = {}
-    well: dict[object, list[NodeId]] = {}
-    worst: dict[NodeId, LaneState] = {}
-    has_own_rows = len(states) < height
-    for node, marks in lanes.items():
-        past = {column: mark for column, mark in enumerate(marks) if _is_trouble(mark)}
-        worst[node] = max(past.values(), default=(LaneState.IDLE, ""))[0]
-        side = marks[-1][1] if marks else ""  # of a split or a fork
-        if node in states:
-            unwell.setdefault(node if has_own_rows else (states[node], side), []).append(node)
-        else:
-            key = node if node in (selected, scene.primary) else tuple(past.items())
-            well.setdefault(key, []).append(node)
-    first, rest = (
-        sorted(part.values(), key=lambda group: (-worst[group[0]], len(group)))
-        for part in (unwell, well)
-    )
-    rest = _fitted(rest, max(1, height - len(first)), selected)
-    first = _fitted(first, max(1, height - len(rest)), selected)
-    return _fitted(first + rest, height, selected)
-
-
-def _fitted(groups: list[list[NodeId]], height: int, selected: NodeId) -> list[list[NodeId]]:
-    """Joins the last groups until there is a row for each."""
-    while len(groups) > height:
-        # The keys act on the selected validator, so it keeps its row while there is another one.
-        joinable = [group for group in groups if group != [selected] or height == 1]
-        joinable[-2].extend(joinable[-1])
-        groups.remove(joinable[-1])
-    return groups
-
-
-def _is_trouble(mark: Mark) -> bool:
-    return mark[0] >= LaneState.WAITS_ALONE or mark[0] == LaneState.IMPAIRED
-
-
-def _name(scene: Scene, group: list[NodeId], width: int) -> Row:
-    is_selected = group == [scene.info.ids[scene.selected]]
-    name = scene.info.name(group[0])
-    if group[1:]:
-        name = fit_names([scene.info.name(it) for it in scene.info.ids if it in group], width - 4)
-    return row(
-        span("▸" if is_selected else " ", "strong"),
-        span("★ " if group == [scene.primary] else "  ", "primary"),
-        span(cells(name, width - 4), "selected" if is_selected else ""),
-        " ",
-    )
-
-
-def _glyphs(marks: Iterable[Mark], axis: TimeAxis) -> Iterator[Span]:
-    for column, (state, name) in enumerate(marks):
-        if name:
-            yield name, named_style(name)
-        elif state <= LaneState.LEADS and axis.is_folded(column):
-            yield FOLD[:2]
-        else:
-            yield LOOKS[state][:2]
-
-
-def _joined(glyphs: Iterable[Span]) -> Iterator[Span]:
-    """Joins equal neighbours, because painting takes time for each span."""
-    for (glyph, style), same in groupby(glyphs):
-        yield glyph * len(list(same)), style
-
-
-def _charts(scene: Scene, axis: TimeAxis, height: int) -> Iterator[tuple[str, list[Span]]]:
-    """The label and the cells of each row of both charts. One shows the requests that became final
-    and the outages, and the other the longest wait, including that of open requests."""
-    finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
-    rate = per_second(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
-    throughput = _bars(finals, height, "ok")
-    outages = scene.service.spans(*OUTAGE_STATES)
-    for column, times_us in enumerate(pairwise(axis.edges_us) if outages else ()):
-        if outages.within(*times_us):
-            throughput[-1][column] = OUTAGE[:2]
-    wait = long_duration(max(waits_us))
-    names = [f"final, max {rate}"], [f"wait, max {wait}"]
-    if height > 1:
-        names = ["throughput", f"  max {rate}", ""], ["waiting time", f"  max {wait}", ""]
-    yield from zip(names[0], throughput, strict=False)
-    yield from zip(names[1], _bars(waits_us, height, "warn", MIN_WAIT_SCALE_US), strict=False)
-
-
-def _bars(values: Sequence[int], height: int, style: str, min_top: int = 1) -> list[list[Span]]:
-    """The rows of a bar chart from the top down. Any value above zero has a bar."""
-    steps, top = len(BARS) - 1, max(min_top, *values)
-    lengths = [ceil(value * steps * height / top) for value in values]
+    shown = sorted(statuses, key=rank)[:height]
     rows = []
-    for level in reversed(range(height)):
-        parts = (min(steps, max(0, length - level * steps)) for length in lengths)
-        rows.append([(BARS[part], style) for part in parts])
-    return rows
+    for node in (node for node in nodes if node.id in shown):
+        name, status = scene.info.name(node.id), statuses.pop(node.id)
+        rows.append(
+            row(
+                span("▸" if node.id == selected else " ", "strong"),
+                span("★ " if node.id == scene.leader else "  ", "lead"),
+                span(f"{cells(name, columns.name - 4)} ", "strong" if node.id == selected else ""),
+                span(cells(status.words, columns.state), status.style),
+                span(f"{node.executed}  ".rjust(columns.height) if columns.height else "", "dim"),
+                " " * (columns.lane - axis.columns),
+                *_lane(scene, node.id, axis),
+            )
+        )
+    rows += [()] * (height - len(rows))
+    rest = rule(_rest(list(statuses.values()), columns.labels), (), columns.labels)
+    return [_title(scene, columns), *rows, rest + ticks(scene, axis, columns.lane + 1)]
 
 
-def _legend(states: set[LaneState], body: list[Row], width: int) -> Row:
-    """One line on the glyphs that are in sight, with the troubles first."""
-    drawn = {(text[:1], style) for one in body for text, style in one}
-    looks = [look for look in (OUTAGE, FOLD) if look[:2] in drawn]
-    looks += [look for state, look in LOOKS.items() if state in states]
-    spans: list[Span] = []
-    for glyph, style, meaning in looks:
-        width -= len(f" {glyph} {meaning}")
-        if width >= 0:
-            spans.append(span(" "))
-            spans += (span(mark, named_style(mark) if mark.isalnum() else style) for mark in glyph)
-            spans.append(span(f" {meaning}", "dim"))
-    return row(*spans)
+def _title(scene: Scene, columns: Columns) -> Row:
+    title = rule(
+        row(span(f" {plural(scene.margin.n, 'validator')} ", "title")), (), columns.name - 1
+    )
+    title += row(span(" now ", "dim"))
+    if columns.height:
+        title = rule(title, row(span(" block ", "dim")), columns.labels - 1)
+    legend: Row = ()
+    for glyph, style, meaning in LEGEND[:3]:
+        legend += row(" ", span(glyph, style), span(f" {meaning} ", "dim"))
+    return rule(title, legend, columns.labels + columns.lane + 1)
+
+
+def _rest(statuses: Sequence[Status], width: int) -> Row:
+    """Counts the validators without a row by their state."""
+    if not statuses:
+        return ()
+    counts = Counter(statuses).most_common()
+    # A trouble must not be the part that is cut off.
+    counts.sort(key=lambda each: each[0].style == "dim")
+    parts = [f"{n} {(status.plural if n > 1 else '') or status.words}" for status, n in counts]
+    if len(counts) == 1:
+        parts = [statuses[0].words]
+    head = f"{len(statuses)} more: "
+    text = fitting([", ".join(parts)], width - len(head) - 4)
+    return row(span(" ↓ ", "key"), head, span(f"{text} ", counts[0][0].style))
+
+
+def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
+    """A validator's present state: its worst trouble, or else its role."""
+    role = "candidate" if node.id in scene.model.candidates else "observer"
+    marks = [stretch.mark for stretch in scene.present(node.id)]
+    if marks and marks[0].state > LaneState.OBSERVES:
+        hue, names = _hue(marks[0]), names_of_mark(scene, node.id, marks[0])
+        attacks = [mark.fault for mark in marks if mark.state is LaneState.CHEATS]
+        if node.id not in scene.committee:
+            if marks[0].state is not LaneState.REMOVED:
+                names = f"{role}, {names[-1]}", names[-1]
+        elif marks[0].state is LaneState.CHEATS and not marks[0].why:
+            # A deed is past, and belongs in the band.
+            has_acted = any(
+                deed_of(scene, node.id, index) for index in attacks if index is not None
+            )
+            names = ("Byzantine",) if has_acted else (names[0], "Byzantine")
+        elif attacks:
+            hue, names = "cheat", (f"Byzantine, {names[-1]}", names[-1])
+        words = fitting(names, width)
+        if LOOKS[marks[0].state] == IMPAIRED and marks[0].fault is not None:
+            return Status(words, hue, f"with {words}")
+        return Status(words, f"{hue}.bold" if hue in ("fail", "cheat") else hue)
+    lag = scene.model.height - node.executed
+    if node.id in scene.model.candidates and node.id not in scene.committee:
+        return Status(fitting((f"candidate, {max(0, lag):,} behind", "candidate"), width), "warn")
+    if node.id not in scene.committee:
+        return Status("observer", "dim", "observers")
+    if any(caller.id == node.id for caller in scene.callers):
+        return CALLING
+    if lag > MAX_LAG:
+        return Status("behind", "warn")
+    if node.id == scene.leader and scene.view_change:
+        return Status("being replaced", "warn")
+    return LEADING if node.id == scene.leader else VOTING
+
+
+def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
+    """The words and the style of a validator's state for the waterfall and the table of votes,
+    which show by themselves who leads, votes or wants a new leader."""
+    status = status_of(scene, node, MAX_STATE_CELLS)
+    return ("", "") if status in (LEADING, VOTING, CALLING) else (status.words, status.style)
+
+
+def _hue(mark: Mark) -> str:
+    if mark.state in (LaneState.SIDE, LaneState.BRANCH):
+        return SIDE_HUES[mark.side % len(SIDE_HUES)]
+    return LOOKS[mark.state][1]
+
+
+def marks_of(scene: Scene, node: NodeId, axis: TimeAxis) -> list[Mark]:
+    """A validator's mark in each column."""
+    return scene.lanes.lane(node, axis.edges_us, scene.stretches[node])
+
+
+def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
+    looks: list[Span | Mark] = []
+    for column, mark in enumerate(marks_of(scene, node, axis)):
+        if mark.is_trouble or mark.state >= LaneState.BRANCH:
+            looks.append(mark)
+        elif axis.is_folded(column):
+            looks.append(FOLD)
+        elif mark.state is LaneState.VOTES and scene.zoom_us:  # single votes show when zoomed in
+            looks.append((VOTES[0], "ok.bold"))
+        else:
+            looks.append(LOOKS[mark.state])
+    # Equal neighbours are joined, because painting takes time for each span.
+    for look, same in groupby(looks):
+        length = len(list(same))
+        if not isinstance(look, Mark):
+            yield look[0] * length, look[1]
+            continue
+        glyph, hue = LOOKS[look.state][0], _hue(look)
+        styles = f"{hue}.word", f"{hue}.fill"
+        if look.state in (LaneState.REMOVED, LaneState.ALL_IMPAIRED):  # no validator stands out
+            styles = ("dim", "dim") if look.state is LaneState.REMOVED else ("warn.soft",) * 2
+        yield from band(glyph, names_of_mark(scene, node, look), length, *styles)
+
+
+def band(glyph: str, names: Names, length: int, name_style: str, fill_style: str) -> Row:
+    """A stretch of ``length`` cells with the longest name that fits, or else only its glyph."""
+    name = fitting((*names, ""), length)
+    if not name:
+        return row(span(glyph * length, name_style))
+    name = name.center(min(length, len(name) + 2))
+    before = (length - cell_len(name)) // 2
+    after = length - cell_len(name) - before
+    return (glyph * before, fill_style), (name, name_style), (glyph * after, fill_style)

@@ -94,7 +94,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
     if scene.margin.halted and register.programme.height < scene.model.height:
         title += f" after block {register.programme.height:,}"  # no running validator has more
     table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
-    table += [_group(scene, name, tokens) for name, tokens in register.groups.items()]
+    table += [figures_of(scene, name, tokens) for name, tokens in register.groups.items()]
     head, *lines = _aligned(table, width)
     alerts = warnings(scene, width)
     rows = [
@@ -111,7 +111,8 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
     return rows[:height]
 
 
-def _group(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
+def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
+    """The label of a token or class, and its figures in the order of the table."""
     register, cap = scene.register, scene.register.programme.cap
     units = scene.model.subjects.units
     label = f"{name}, {len(tokens)} series"

@@ -1,6 +1,6 @@
 """Rows of styled text, which panels produce, and their rendering as terminal output.
 
-A row is a tuple of (text, ``THEME`` style name) pairs, so frames are easy to compare and to test.
+A row is a tuple of (text, style name) pairs, so frames are easy to compare and to test.
 No information is conveyed by colour alone.
 """
 
@@ -8,49 +8,28 @@ from __future__ import annotations
 
 import re
 import textwrap
+from collections.abc import Iterable
 from functools import lru_cache
-from io import StringIO
 from typing import Final
 
 from rich.cells import cell_len, set_cell_size
-from rich.console import Console
-from rich.text import Text
-from rich.theme import Theme
+from rich.color import ColorSystem
+from rich.style import Style
 
 from chainsim.chain.browse.layout import wrapped_cells
+from chainsim.dashboard.panels import palette
 from chainsim.support.text.foreign import one_line
 
 Span = tuple[str, str]
 Row = tuple[Span, ...]
 
-THEME: Final = Theme(
-    {
-        "ok": "green",
-        "warn": "yellow",
-        "fault": "magenta",
-        "bad": "bold red",
-        "alarm": "bold white on red",
-        "calm": "bold green",
-        "primary": "bold cyan",
-        "title": "bold cyan",
-        "rule": "dim cyan",
-        "head": "dim",
-        "dim": "dim",
-        "strong": "bold",
-        "selected": "reverse",
-        "bar": "reverse",
-        "key": "bold",
-        "spark": "cyan",
-        "live": "bold magenta",
-    },
-    inherit=True,
-)
-
+COLOR_SYSTEMS: Final = {"256": ColorSystem.EIGHT_BIT, "truecolor": ColorSystem.TRUECOLOR}
+"""The terminals in which the dashboard paints its own background."""
 PLAIN: Final = str.maketrans(
     dict(
         zip(
-            "★▶◀‖■□⟳✗✓≠·▪•◷‼█░▒▓▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━╳»╵┌",  # noqa: RUF001
-            "*><|#-@X+/.-o%!#:+*__--==#|-.^v>++`>=x>|,",
+            "★▶◀‖■□⟳✗✓≠·▪•◷‼█▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━×┆●○≤→╭╮╰╯┤┴",  # noqa: RUF001
+            "*><|#-@X+/.-o%!#__..==#|-.^v>++`>-x:oo<>++++++",
             strict=True,
         )
     )
@@ -77,10 +56,48 @@ def cells(text: str, width: int) -> str:
     return text + " " * (width - length)
 
 
+def fitting(wordings: Iterable[str], width: int) -> str:
+    """The first wording that fits into ``width`` cells; if none does, the last one is cut."""
+    text = ""
+    for text in wordings:
+        if cell_len(text) <= width:
+            return text
+    return cells(text, width)
+
+
+def length_of(one: Row) -> int:
+    """The number of terminal cells that a row takes."""
+    return cell_len("".join([text for text, _ in one]))
+
+
+def spread(left: Row, right: Row, width: int, filler: Span = (" ", "")) -> Row:
+    """A row of exactly ``width`` cells, with ``filler`` between both parts. If they don't fit, the
+    left one is cut."""
+    space = width - length_of(right) if right else width
+    gap = space - length_of(left)
+    if gap >= 0:
+        return (*left, (filler[0] * gap, filler[1]), *right) if gap else (*left, *right)
+    if space <= 0:
+        return spread(right, (), width) if width > 0 else ()
+    kept = []
+    for text, style in left:
+        if cell_len(text) >= space:
+            kept.append((set_cell_size(text, space - 1) + "…", style))
+            break
+        kept.append((text, style))
+        space -= cell_len(text)
+    return *kept, *right
+
+
+def rule(left: Row, right: Row, width: int, style: str = "rule") -> Row:
+    """A horizontal rule of ``width`` cells between two labels. The right one needs room."""
+    fits = length_of(left) + length_of(right) <= width
+    return spread(left, right if fits else (), width, ("─", style))
+
+
 def heading(text: str, width: int) -> Row:
     """A horizontal rule of ``width`` cells that contains a title."""
-    head = f"─ {text} "
-    return row(span(head, "title"), span("─" * max(0, width - cell_len(head)), "rule"))
+    return rule(row(span("─", "rule"), span(f" {text} ", "title")), (), width)
 
 
 def wrapped(text: str, width: int, max_lines: int) -> list[str]:
@@ -102,33 +119,27 @@ def _in_ascii(text: str) -> str:
 class Painter:
     """Renders rows as escape sequences for one kind of terminal, with a cache."""
 
-    def __init__(self, *, color: str | None, unicode: bool = True) -> None:
+    def __init__(self, *, color: str | None, unicode: bool = True, is_light: bool = False) -> None:
         """``color``: rich's name of a colour system (standard, 256, truecolor); None: only bold,
-        faint and reverse."""
-        self._console = Console(
-            file=StringIO(),
-            force_terminal=True,
-            color_system=color or "standard",  # type: ignore[arg-type]
-            no_color=color is None,
-            theme=THEME,
-            width=1000,
-            legacy_windows=False,
-            highlight=False,
-            markup=False,
-            emoji=False,
-        )
+        faint and reverse. ``is_light`` says that the terminal has a light background."""
+        definitions = palette.terminal_styles()
+        if color in COLOR_SYSTEMS:
+            definitions = palette.painted_styles(palette.LIGHT if is_light else palette.DARK)
+        self.has_background: Final = bool(definitions[""])
+        """Whether empty cells must be painted too."""
+        self._system: Final = COLOR_SYSTEMS.get(color or "", ColorSystem.STANDARD)
+        self._styles: Final[dict[str, Style]] = {}
+        for name, definition in definitions.items():
+            # rich shares parsed styles, and each keeps the codes of the first system that uses it.
+            style = Style.parse(f"{definitions['']} {definition}").copy()
+            self._styles[name] = style if color else style.without_color
         self._unicode = unicode
         self.paint = lru_cache(maxsize=4096)(self._paint)
 
     def _paint(self, one: Row, width: int) -> str:
         """A row as text with escape sequences, exactly ``width`` cells wide."""
-        texts = [(one_line(words), style) for words, style in one]
-        if not self._unicode:
-            texts = [(_in_ascii(words), style) for words, style in texts]
-        text = Text.assemble(*texts, no_wrap=True, end="")
-        text.truncate(width, overflow="ellipsis" if text.cell_len > width else None, pad=True)
-        if not self._unicode:
-            text.plain = text.plain.translate(PLAIN)  # the ellipsis
-        with self._console.capture() as capture:
-            self._console.print(text, end="", soft_wrap=True)
-        return capture.get()
+        parts = []
+        for words, style in spread(tuple((one_line(text), name) for text, name in one), (), width):
+            text = words if self._unicode else _in_ascii(words)
+            parts.append(self._styles[style].render(text, color_system=self._system))
+        return "".join(parts)

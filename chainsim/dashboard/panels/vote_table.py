@@ -58,7 +58,7 @@ def row_head(scene: Scene, group: list[NodeId], name: str) -> Row:
     is_selected = scene.selected >= 0 and group == [scene.info.ids[scene.selected]]
     return row(
         span("▸" if is_selected else " ", "strong"),
-        span("★ " if group == [scene.primary] else "  ", "primary"),
+        span("★ " if group == [scene.leader] else "  ", "primary"),
         span(name, "selected" if is_selected else ""),
     )
 

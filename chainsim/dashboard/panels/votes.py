@@ -9,10 +9,10 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
+from chainsim.dashboard.panels.lanes import state_of
 from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.panels.vote_table import Column, group_name
 from chainsim.dashboard.panels.waterfall import waterfall
-from chainsim.dashboard.sentences.conditions import state_of
 from consensus.types import NodeId
 
 GAP: Final = 2
@@ -32,7 +32,8 @@ States = dict[NodeId, tuple[str, str]]
 def table_rows(scene: Scene) -> int:
     """The height of a table with a row for each validator. It has room for a second version or a
     view change, so that the panels below stay in place."""
-    return len(scene.info.nodes) + (2 if scene.info.protocol.opaque else 5)
+    has_totals = scene.shows_votes and not scene.info.protocol.opaque
+    return len(scene.info.nodes) + (5 if has_totals else 2)
 
 
 def votes(scene: Scene, width: int, height: int) -> list[Row]:

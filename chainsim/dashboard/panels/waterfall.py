@@ -9,16 +9,17 @@ from rich.cells import cell_len
 from chainsim.dashboard.model.ballots import ACCEPTED, COMMITTED, PREPARED, Ballot, Bar
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
-from chainsim.dashboard.panels.lanes import named_style
+from chainsim.dashboard.panels.lanes import state_of
 from chainsim.dashboard.panels.rows import Row, cells, heading, row, span
-from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.support.text.quantities import seconds
 from consensus.types import NodeId
 
-GLYPHS: Final = {ACCEPTED: ("─", "blue"), PREPARED: ("▒", "cyan"), COMMITTED: ("▓", "green")}
+GLYPHS: Final = {ACCEPTED: ("─", "other"), PREPARED: ("▃", "lead"), COMMITTED: ("▆", "ok")}
 """The symbol and the style of the wait for each milestone. The lanes use none of them."""
 NOTE_CELLS: Final = 18
 """The width of the notes, which is fixed so that the bars keep their place."""
+VERSION_STYLES: Final = ("apart", "other", "cheat")
+"""Neighbouring versions differ in colour as well as by their letters."""
 
 
 class Labels(NamedTuple):
@@ -50,23 +51,30 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
     left = 3 + name_cells + state_cells + letter_cells
     bar_cells = max(len(GLYPHS), width - left - NOTE_CELLS)
     title = f"{vote_table.block_title(scene, ballot)}: {tally or 'who waited how long'}"
+    versions = {each.letters for each in labels.values() if len(each.letters) == 1}
     rows = [heading(title, width), _legend_row(scene, ballot)]
     for group, name in zip(groups, names, strict=True):
         bar = max((bars[node] for node in group), key=lambda each: each.length_us)
         (state, state_style), letters, note = labels[group[0]]
         took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
-        # A validator with several versions has no colour, and an undisputed block those of GLYPHS.
-        version_style = named_style(letters) if len(letters) == 1 else "dim" if letters else ""
+        # Bars have the colours of GLYPHS, unless validators hold different versions.
+        version_style = "dim" if letters[1:] else ""
+        if len(letters) == 1 and len(versions) > 1:
+            version_style = _version_style(letters)
         rows.append(
             row(
                 *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
                 span(f" {state:<{state_cells}}", state_style),
-                *(span(char, named_style(char)) for char in letters.ljust(letter_cells)),
+                *(span(char, _version_style(char)) for char in letters.ljust(letter_cells)),
                 *_bar(bar, axis_us, bar_cells, version_style),
                 span(f" {note or took}", "warn" if note else ""),
             )
         )
     return rows
+
+
+def _version_style(letter: str) -> str:
+    return VERSION_STYLES[(ord(letter) - ord("A")) % len(VERSION_STYLES)]
 
 
 def _labels(

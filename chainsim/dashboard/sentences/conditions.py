@@ -1,70 +1,132 @@
-"""The condition of a validator: its faults, and what it has done if it is Byzantine."""
+"""Names the state of a validator in plain words, for its band, its row and the cause."""
 
 from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.model.lanes import MAX_LAG
-from chainsim.dashboard.model.probe import NodeProbe
+from chainsim.dashboard.model.lanes import LaneState, Mark
 from chainsim.dashboard.model.scene import Scene
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, percent
 from chainsim.trace.inability import Inability
-from nodes.touched import Deeds
+from consensus.types import NodeId
+from nodes.byzantine import traits_of
+from nodes.touched import Act
+from scenarios.faults import Fault
+from scenarios.faults.clock import Drift, Jump, Skew
+from scenarios.faults.disk import SlowFsync
+from scenarios.faults.network import Link, Mangle
+from scenarios.faults.process import SlowCpu
+from scenarios.values.units import PPM
 
-LABELS: Final = {
-    Inability.HALTED: "halted",
-    Inability.MUTED: "no longer voting",
-    Inability.DISPUTING: "diverged",
-    Inability.PAUSED: "frozen",
-    Inability.DISK_FULL: "out of disk space",
-    Inability.KEY_LOST: "without a valid key",
-    Inability.FEW_LINKS: "too few links",
+Names = tuple[str, ...]
+"""The wordings of one thing, from the longest to the shortest."""
+
+STATES: Final[dict[LaneState, Names]] = {
+    LaneState.DOWN: ("down",),
+    LaneState.FROZEN: ("frozen",),
+    LaneState.REMOVED: ("removed",),
+    LaneState.CUT_OFF: ("cut off",),
+    LaneState.CATCHES_UP: ("catching up",),
 }
-"""The short words for the states of running validators. Silence is shown as an attack."""
+ABSENCES: Final[dict[Inability, Names]] = {
+    Inability.DISK_FULL: ("disk full",),
+    Inability.KEY_LOST: ("no valid key",),
+    Inability.MUTED: ("no longer voting", "diverged"),
+    Inability.DISPUTING: ("diverged",),
+    Inability.FEW_LINKS: ("too few links",),
+    Inability.SPLIT: ("cut off",),
+    Inability.PAUSED: ("frozen",),
+    Inability.ALONE: ("waits alone for a new leader", "waits alone"),
+    Inability.SILENT: ("Byzantine: silent", "silent"),
+}
+"""The short names of the absences whose ``words`` don't suit a band."""
+KINDS: Final[dict[str, Names]] = {
+    "diverge": ("diverged",),
+    "clog": ("messages held back", "held back"),
+    "flapping": ("links keep failing", "flapping"),
+    "mangle": ("messages disturbed", "disturbed"),
+    "priorities": ("messages delayed", "delayed"),
+    "stage": ("links cut at times", "links cut"),
+    "lost-fsync": ("disk loses writes", "bad disk"),
+    "torn-write": ("disk tears writes", "bad disk"),
+    "full": ("disk full",),
+    "proactive-recovery": ("restarts in turn", "restarts"),
+}
+"""The names of the impairments whose settings don't matter."""
+ACTS: Final[dict[Act, str]] = {
+    "conflicting": "sent conflicting messages",
+    "changed": "changed messages",
+    "added": "sent extra messages",
+    "withheld": "withheld messages",
+    "ignored": "ignored requests",
+}
 
 
-def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
-    """The faults of a validator other than Byzantine ones, worst first. Each can follow "is"."""
-    if node is None or not node.up:  # a party can be a committee member without running a node
-        return ["down"]
-    states = {label: scene.unable[node.id] is why for why, label in LABELS.items()}
-    states |= {
-        "frozen": node.paused,
-        "diverged": node.diverged and not scene.has_halted(node),
-        "cut off": node.id in scene.cut_off,
-        "not caught up": node.id in scene.model.catching_up,
-        "waiting alone": scene.absent.get(node.id) is Inability.ALONE,
-        "losing writes": node.loses_fsyncs,
-        f"slow (x{node.slow})": node.slow > 1,
-        f"slow to write (x{node.slow_disk})": node.slow_disk > 1 and node.slow <= 1,
-    }
-    return [label for label, holds in states.items() if holds]
+def names_of_mark(scene: Scene, node: NodeId, mark: Mark) -> Names:
+    """The names of a validator's state; none if it simply takes part."""
+    if mark.why:
+        return ABSENCES.get(mark.why, (mark.why.words,))
+    if mark.state is LaneState.SIDE:
+        return f"split: side of {mark.size}", f"side of {mark.size}"
+    if mark.state is LaneState.BRANCH:
+        assert scene.fork is not None
+        letter = scene.fork.branches[mark.side].name
+        return f"on branch {letter}", f"branch {letter}", letter
+    if mark.fault is None:
+        return STATES.get(mark.state, ())
+    if mark.state is LaneState.CHEATS:
+        return deed_of(scene, node, mark.fault) or "Byzantine, no attack yet", "Byzantine"
+    return impairment(scene.scenario.faults[mark.fault])
 
 
-def deeds_of(scene: Scene, node: NodeProbe) -> list[Deeds]:
-    """The attacks that a validator has made under the Byzantine faults that are active."""
-    active = {line.index for line in scene.model.history.faults if line.until_us is None}
-    all_deeds = (deeds for index in sorted(active) for deeds in scene.probe.deeds.get(index, ()))
-    return [deeds for deeds in all_deeds if deeds.node == node.id and deeds.attacked]
+def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
+    """The deed of a validator under a Byzantine fault, in the words of the run's story if they
+    fit its acts; empty if it has done nothing."""
+    traits = traits_of(scene.info.faults[index].behaviour)
+    for own in scene.probe.deeds.get(index, ()):
+        if own.node != id_ or not own.counts:
+            continue
+        if own.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
+            return traits.DEED
+        if own.attacked:
+            return listed([words for act, words in ACTS.items() if act in own.counts])
+        if traits.TAKES_LEAD and "ignored" in own.counts:
+            return ACTS["ignored"]
+    return ""
 
 
-def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
-    """The words and the style of a validator's state; no words if there is nothing to say.
+def impairment(fault: Fault) -> Names:
+    """The names of a fault that leaves its validator running, such as ``30 % lost``."""
+    match fault:
+        case Skew() | Jump():
+            offset = f"{long_duration(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'}"
+            return f"clock {offset}", "wrong clock", "clock"
+        case Drift():
+            return f"clock at {100 * fault.rate / PPM:g} % speed", "clock drifts", "clock"
+        case SlowCpu() | SlowFsync():
+            part = "CPU" if isinstance(fault, SlowCpu) else "disk"
+            return f"{part} {fault.factor / PPM:g} times slower", f"slow {part}", "slow"
+        case Link(loss=int(loss)) if loss:
+            return f"{percent(loss, PPM)} of messages lost", f"{percent(loss, PPM)} lost"
+        case Link(latency=int(latency_us)) if latency_us:
+            return f"messages {long_duration(latency_us)} late", "slow links"
+        case Link():
+            return ("slow links" if fault.bandwidth else "bad links",)
+        case Mangle(drop=True):
+            return "some messages lost", "some lost"
+    return KINDS.get(fault.kind, (fault.kind.replace("-", " "),))
 
-    The words name its faults. It is "Byzantine" once it has attacked, and has "no attack yet"
-    before that. Without a fault, it is "behind" if it lacks more than ``MAX_LAG`` blocks.
-    """
-    labels = faults_of(scene, node)
-    style = "bad" if scene.has_halted(node) or node.loses_fsyncs or not node.up else "fault"
-    if node.up and node.byzantine:
-        if deeds_of(scene, node):
-            labels, style = ["Byzantine", *labels], "bad"
-        else:
-            labels.append("no attack yet")
-    if node.id in scene.model.candidates and node.id not in scene.committee:
-        progress = f"{max(0, scene.model.height - node.executed):,} behind"
-        return ", ".join(["candidate", progress, *labels]), style if labels else "warn"
-    if node.id not in scene.committee:  # observers sync only at checkpoints, so lag is normal
-        return ", ".join(["observer", *labels]), style if labels else "dim"
-    if not labels and scene.model.height - node.executed > MAX_LAG:
-        return "behind", "warn"
-    return ", ".join(labels), style
+
+def state_words(scene: Scene, node: NodeId, mark: Mark) -> str:
+    """The words for a validator's trouble that can follow "is"."""
+    if mark.state is LaneState.CHEATS:
+        return "Byzantine and silent" if mark.why else "Byzantine"
+    if mark.state is LaneState.SIDE or mark.why is Inability.SPLIT:
+        return "cut off"
+    if mark.why and mark.why is not Inability.PAUSED:
+        return mark.why.words
+    names = names_of_mark(scene, node, mark)
+    if mark.fault is None or scene.scenario.faults[mark.fault].kind == "diverge":
+        return names[0]
+    return f"impaired ({names[0]})"

@@ -7,12 +7,16 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.sentences.conditions import impairment
 from chainsim.report.wording.names import FaultNames
 from chainsim.report.wording.network.faults import as_done, deed_of
 from chainsim.results.figures.highlights.fault_lines import sides_of
 from chainsim.results.values.nodes import FaultLine
 from chainsim.support.text.prose import single_spaced
+from scenarios.faults.clock import ClockFault
+from scenarios.faults.disk import Full, SlowFsync
 from scenarios.faults.network import Clog, Link, Mangle, Partition
+from scenarios.faults.process import SlowCpu
 
 
 class _LabelNames(FaultNames):
@@ -37,6 +41,12 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
     line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
     if isinstance(fault, Partition):
         line = replace(line, groups=sides_of(fault, info.committee.ids))
+    is_directed = isinstance(fault, Link) and not fault.node
+    if isinstance(fault, Link | SlowCpu | SlowFsync | Full | ClockFault) and not is_directed:
+        is_all = set(hit).issuperset(info.committee.ids) or targets == ("all",)
+        return (
+            f"{'all validators' if is_all else names.fault(line, '{who}')}: {impairment(fault)[0]}"
+        )
     if behaviour := info.faults[index].behaviour:
         deeds = [each for period in periods for each in period.deeds or ()]
         if any(period.until_us is None for period in periods):  # the trace has them only later

@@ -1,4 +1,4 @@
-"""The first line: whether the network is healthy now, since when, and because of whom."""
+"""The sentence below the tiles, which gives the cause of the network's health."""
 
 from __future__ import annotations
 
@@ -7,150 +7,152 @@ from enum import Enum, auto
 
 from msgspec.structs import replace
 
-from chainsim.dashboard.model.probe import CUT
+from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.sentences.conditions import faults_of
-from chainsim.dashboard.sentences.situation import names_of, shortage, waited
-from chainsim.report.wording.network.faults import EVENTS
-from chainsim.report.wording.summary.lanes import ABSENCES
-from chainsim.results.values.service.periods import Outage
+from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
+from chainsim.dashboard.sentences.conditions import deed_of, state_words
+from chainsim.dashboard.sentences.situation import names_of, time_words
+from chainsim.report.wording.network.fork import guilt
+from chainsim.results.values.fork import Fork
 from chainsim.results.values.service.reasons import TEMPLATES
-from chainsim.results.values.spans import NEVER_US, Spans
-from chainsim.support.text.prose import listed
-from chainsim.trace.inability import Inability
+from chainsim.support.text.prose import listed, sentences
+from chainsim.support.text.quantities import long_duration, plural
 from consensus.types import NodeId
 
 
-class Health(Enum):
-    """The verdict on the present. A degraded network serves, but not all is well with it."""
+class Detail(Enum):
+    """How much a clause says of its validators, from the most to the least."""
 
-    STARTING = auto()
-    """The validators are booting."""
-    HEALTHY = auto()
-    """The ledger serves, and every validator takes part. Observers, removed validators and parties
-    don't count."""
-    DEGRADED = auto()
-    """No outage is under way, but a validator is not well, links are cut, the ledger is saturated,
-    or a rule was violated. The line gives the time at which the network was last healthy."""
-    STOPPED = auto()
-    """There is no quorum, no validator to lead it, or another outage is under way."""
-    FORKED = auto()
-    """Honest nodes hold different ledgers."""
+    TIMES = auto()
+    NAMES = auto()
+    COUNTS = auto()
+    """Several validators are counted, and a single one is named. Only their rows say how they are
+    impaired."""
+    NUMBERS = auto()
 
 
-def troubles(scene: Scene) -> dict[NodeId, str]:
-    """The members that are not well now, each with words that can follow "is"."""
-    probes = {node.id: node for node in scene.probe.nodes}
-    impairments: dict[NodeId, str] = {}
-    for line in scene.model.history.faults:
-        if line.until_us is None and line.kind not in (*ABSENCES, *EVENTS):
-            impairments |= dict.fromkeys(line.nodes, f"under a {line.kind} fault")
-    states = {}
-    for id_ in scene.committee.ids:
-        node, why = probes.get(id_), scene.absent.get(id_)
-        labels = [why.words] if why is Inability.ALONE else faults_of(scene, node)
-        if why and not labels:
-            labels = [why.words]
-        if node and node.up and node.byzantine and why is not Inability.SILENT:
-            labels.insert(0, "Byzantine")
-        # A fault stays at the old site when its node moves to the standby.
-        if not labels and id_ in impairments and not (node and node.moved_to):
-            labels = [impairments[id_]]
-        if labels:
-            states[id_] = listed(labels)
-    return states
-
-
-def judge(scene: Scene) -> tuple[Health, str]:
-    """The verdict, and the words that follow it."""
+def causes(scene: Scene) -> Iterator[str]:
+    """Yields ever shorter wordings of the cause. Names give way to counts, and at last the later
+    clauses are only counted."""
     if scene.fork:
-        return Health.FORKED, scene.fork_account().heading
-    if not scene.service.periods:
-        return Health.STARTING, "The validators boot."
-    is_halted = scene.margin.halted and not scene.margin.needs_byzantine
-    outage = _present_outage(scene)
-    if is_halted:
-        reasons = [f"there is {shortage(scene)}"]
+        yield from _fork(scene, scene.fork)
+        return
+    health, speed, margin = network_of(scene).health, speed_of(scene), scene.margin
+    is_stalled = speed.flow in (Flow.WAITING, Flow.STALLED)
+    stall = f"nothing final for {long_duration(speed.dry_us)}"
+    if health is Health.STARTING:
+        yield "The validators boot."
+        return
+    if health is Health.HEALTHY:
+        who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
+        if is_stalled:
+            yield sentences([f"{stall}, although {who} part"])
+        else:
+            yield sentences([f"{who} part{_leadership(scene)}"])
+            yield sentences([f"{who} part"])
+        return
+    lead = f"{stall}: " if is_stalled and health is Health.DEGRADED else ""
+    if margin.halted and not margin.needs_byzantine:
+        lead = "no leader: " if margin.lacks_leader else "no quorum: "
+    # A sentence that begins with a validator's id keeps its spelling.
+    is_named = scene.service.periods[-1].reason.kind == "term-lost"
+    if scene.troubles:
+        states = {trouble.mark for trouble in scene.troubles.values()}
+        is_named = len(scene.troubles) < margin.n or margin.n == 1 or len(states) > 1
+
+    def sentence(clauses: list[str]) -> str:
+        text = lead + ("; ".join(clauses) or "the leader is being replaced")
+        return f"{text}." if is_named and not lead else sentences([text])
+
+    for level in Detail:
+        yield sentence([*_validators(scene, level), *_service(scene)])
+    shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene)]
+    for count in reversed(range(1, len(shortest))):
+        yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
+
+
+def _leadership(scene: Scene) -> str:
+    if scene.margin.n == 1 or not scene.leader:
+        return ""
+    if len(scene.committee.leaders) == 1:
+        return f"; only {names_of(scene, scene.committee.leaders)} may lead"
+    return f", and {scene.info.name(scene.leader)} leads"
+
+
+def _fork(scene: Scene, fork: Fork) -> Iterator[str]:
+    if fork.culprits:
+        names = listed([scene.info.name(node) for node in fork.culprits])
+        yield f"Proven guilty of the fork: {names}."
+        yield f"Proven guilty of the fork: {plural(len(fork.culprits), 'validator')}."
     else:
-        reasons = list(_reasons(scene))
-    if outage or is_halted:
-        from_us = outage.from_us if outage else scene.now_us
-        since = f"{_since(scene, from_us)} ({waited(scene, from_us)})"
-        return Health.STOPPED, f"{since}: {'; '.join(reasons) or 'the leader is being replaced'}."
-    troubled = list(_troubled_times(scene))
-    from_us, until_us = troubled[-1] if troubled else (0, 0)
-    if reasons:
-        from_us = from_us if until_us >= scene.service.length_us else scene.now_us
-        text = f"{_since(scene, from_us)}: {'; '.join(reasons)}."
-        return Health.DEGRADED, f"{text} Service goes on." if scene.is_serving else text
-    since = _since(scene, min(until_us, scene.now_us))
-    count, spare = len(scene.margin.taking_part), scene.margin.more - 1
-    who = f"all {count} validators take" if count > 1 else "the only validator takes"
-    if len(scene.committee.leaders) == 1 and count > 1:
-        sole_leader = names_of(scene, scene.committee.leaders)
-        return Health.HEALTHY, f"{since}: {who} part; only {sole_leader} may lead."
-    return Health.HEALTHY, f"{since}: {who} part; {spare or 'none'} can be spared."
+        yield sentences([next(guilt(fork, (), scene.info.name))])
+        yield "The ledger has forked; no validator is proven guilty."
 
 
-def _present_outage(scene: Scene) -> Outage | None:
-    outages = scene.service.outages()
-    return outages[-1] if outages and not outages[-1].is_over else None
+def _validators(scene: Scene, level: Detail) -> Iterator[str]:
+    """Yields a clause for each state of members that are not well, the worst first."""
+    sides = scene.margin.sides
+    is_split = len(sides) > 1 and (len(sides[1]) > 1 or len(sides[0]) == 1)
+    is_split = is_split and not scene.margin.needs_byzantine
+    is_counted = level in (Detail.COUNTS, Detail.NUMBERS)
+    groups: dict[str, list[NodeId]] = {}
+    for node, (_, _, mark) in sorted(scene.troubles.items(), key=lambda each: -each[1].mark.state):
+        # Without a quorum, no side is "the others" from which the rest would be cut off.
+        if not (is_split and mark.is_apart):
+            state = state_words(scene, node, mark)
+            if is_counted and mark.state in (LaneState.IMPAIRED, LaneState.ALL_IMPAIRED):
+                state = "impaired"
+            groups.setdefault(state, []).append(node)
+    if is_split:
+        yield f"the network is split {' | '.join(str(len(side)) for side in sides)}"
+    starts_us = {trouble.from_us for trouble in scene.troubles.values()}
+    for state, ids in groups.items():
+        who = names_of(scene, ids)
+        if len(ids) == scene.margin.n > 1:
+            who = "all validators"
+        elif level is Detail.NUMBERS and len(groups) > 1:
+            who = str(len(ids))
+        elif is_counted and ids[1:]:
+            who = plural(len(ids), "validator")
+        clause = f"{who} {'are' if ids[1:] else 'is'} {state}"
+        if level is Detail.TIMES:
+            clause += _particulars(scene, ids, has_other_times=len(starts_us) > 1)
+        yield clause
 
 
-def _since(scene: Scene, at_us: int) -> str:
-    clock = scene.info.clock
-    if not at_us:
-        return "since the start"
-    return f"since {clock.time(at_us) if clock.date(at_us) == scene.today else clock.at(at_us)}"
+def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> str:
+    """The deed of Byzantine validators, or else a start that the tile's time may not be."""
+    troubles = [scene.troubles[node] for node in ids]
+    mark = troubles[0].mark
+    if mark.state is LaneState.CHEATS and mark.fault is not None and not ids[1:]:
+        deed = deed_of(scene, ids[0], mark.fault)
+        return f": it {deed}" if deed else ", but has made no attack yet"
+    if has_other_times and len({trouble.from_us for trouble in troubles}) == 1:
+        return f" since {time_words(scene, troubles[0].from_us)}"
+    return ""
 
 
-def _reasons(scene: Scene) -> Iterator[str]:
-    """Yields a clause for each thing that is wrong now."""
-    by_state: dict[str, list[NodeId]] = {}
-    for id_, state in troubles(scene).items():
-        by_state.setdefault(state, []).append(id_)
-    for state, ids in by_state.items():
-        who = "all validators" if len(ids) == scene.margin.n > 1 else names_of(scene, ids)
-        yield f"{who} {'are' if ids[1:] else 'is'} {state}"
+def _service(scene: Scene) -> Iterator[str]:
+    """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
     # A reason has the states of validators as they were when its period began.
     names = tuple(map(scene.info.name, period.reason.nodes))
     reason = replace(period.reason, nodes=names, states=())
     if reason.timeout_us and reason.kind not in TEMPLATES:
         reason = replace(reason, kind="doubled-timeout")
-    if cause := str(reason):
-        yield f"the ledger is saturated ({cause})" if period.state == "saturated" else cause
+    if scene.margin.halted and not scene.margin.needs_byzantine and scene.troubles:
+        if scene.margin.lacks_leader:
+            yield "no other validator may lead"
+    elif period.state == "saturated":
+        limit = f"{reason} is the limit" if reason.kind == "queue-full" else str(reason)
+        yield f"the ledger is overloaded: {limit}" if limit else "the ledger is overloaded"
+    elif cause := str(reason):
+        yield cause
     elif period.state == "changing-leader" or scene.view_change:
         # If all validators are well again, nothing else would name the one that failed.
-        is_unnamed = names and not by_state
-        yield f"{listed(list(names))} failed as leader" if is_unnamed else "a new leader is needed"
-    elif not by_state and _has_cut_links(scene):
+        is_unnamed = names and not scene.troubles
+        yield f"the leader {listed(list(names))} failed" if is_unnamed else "a new leader is needed"
+    elif not scene.troubles and has_cut_links(scene):
         yield "some links between validators are cut"
     if any(check.is_unsafe for check in scene.properties):
         yield "a rule of the ledger has been violated"
-
-
-def _has_cut_links(scene: Scene) -> bool:
-    members = [place for place, node in enumerate(scene.probe.nodes) if node.id in scene.committee]
-    return any(scene.probe.links[one][other] == CUT for one in members for other in members)
-
-
-def _troubled_times(scene: Scene) -> Spans:
-    """The times in which the network was not healthy."""
-    history, voters = scene.model.history, scene.voters
-    spans = [(each.from_us, each.until_us or NEVER_US) for each in voters.absences]
-    spans += [(it.from_us, it.until_us) for it in scene.service.periods if it.state != "serving"]
-    spans += [(check.at_us, NEVER_US) for check in scene.properties if check.is_unsafe]
-    ends_us = [*(each.from_us for each in voters.sets[1:]), NEVER_US]
-    diverged = {node.id for node in scene.probe.nodes if node.diverged} & set(scene.committee.ids)
-    for line in history.faults:
-        if line.kind == "diverge" and diverged.intersection(line.nodes):
-            spans.append((line.from_us, NEVER_US))
-        if line.kind in EVENTS or line.kind == "crash":  # what these do shows as an absence
-            continue
-        # A fault counts only while one of its nodes is a member.
-        for validators, end_us in zip(voters.sets, ends_us, strict=True):
-            if not set(line.nodes).isdisjoint(validators.members):
-                until_us = min(line.until_us or NEVER_US, end_us)
-                spans.append((max(line.from_us, validators.from_us), until_us))
-    return Spans.merged(span for span in spans if span[0] < span[1])

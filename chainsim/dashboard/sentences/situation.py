@@ -1,41 +1,41 @@
-"""The sentences of the top lines: who leads, what progress waits for, and who is at fault."""
+"""The sentences of the consensus view: who leads, what progress waits for, and who is at fault."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from chainsim.dashboard.model.ballots import COMMITTED, Ballot
+from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.scene import Scene, most_common_view
-from chainsim.dashboard.sentences.conditions import LABELS, deeds_of, faults_of
+from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.view_causes import why
-from chainsim.results.figures.validators.coalitions import Coalition
 from chainsim.support.text.names import NODES_NAMED, fit_names
 from chainsim.support.text.prose import listed, spelled
 from chainsim.support.text.quantities import plural, seconds
-from chainsim.trace.inability import Inability
 from consensus.types import NodeId
-from nodes.byzantine import traits_of
-from nodes.touched import Act
 
 LIST_CELLS: Final = 30
 """The width to which a long list of validators is shortened."""
 CENSOR_CELLS: Final = 70
 """The width up to which all censors of a request are named."""
-ACTS: Final[dict[Act, str]] = {
-    "conflicting": "sent conflicting messages",
-    "changed": "changed messages",
-    "added": "sent extra messages",
-    "withheld": "withheld messages",
-    "ignored": "ignored requests",
-}
 
 
 def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
     """Lists validators by name, and counts those of a long list that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
     return listed(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
+
+
+def time_words(scene: Scene, at_us: int) -> str:
+    """A time, with its day unless that is today."""
+    clock = scene.info.clock
+    day = clock.date(at_us)
+    if not (clock.is_real and day and scene.today) or day == scene.today:
+        return clock.time(at_us)
+    # A weekday is unique only within a week.
+    form = "%a" if (scene.today - day).days in range(-6, 7) else "%m-%d"
+    return f"{clock.rounded(at_us):{form} %H:%M}"
 
 
 def leader(scene: Scene) -> str:
@@ -57,12 +57,14 @@ def leader(scene: Scene) -> str:
         failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
         text = f"The validators are electing a leader for term {scene.view}"
         return f"{text}; {plural(failed, 'election')} failed." if failed else f"{text}."
+    if not scene.leader:
+        return "No validator has reported that it leads."
     text = info.say("{} leads view {}", info.name(scene.primary), scene.view)
     if info.protocol.rounds:  # each block has its own rounds and leaders
         text += f" of block {scene.model.height + 1}"
-    node = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
-    if faults := faults_of(scene, node):
-        return f"{text}, but is {listed(faults)}."
+    trouble = scene.troubles.get(scene.leader)
+    if trouble and trouble.mark.state is not LaneState.CHEATS:  # ATTACK tells of that
+        return f"{text}, but is {state_words(scene, scene.leader, trouble.mark)}."
     ballot = scene.current_ballot
     if ballot is not None:
         proposals = ballot.steps.get(info.protocol.proposal.TYPE, {})
@@ -70,8 +72,7 @@ def leader(scene: Scene) -> str:
         if count > 1:
             block = ballot.block.sequence
             return f"{text}, and has proposed {spelled(count)} versions of block {block}."
-    # The market view needs the row for its lists.
-    return f"{text}." if scene.shows_market else f"{text}.{_takeover(scene)}"
+    return f"{text}.{_takeover(scene)}"
 
 
 def _takeover(scene: Scene) -> str:
@@ -89,10 +90,10 @@ def _takeover(scene: Scene) -> str:
 
 
 def progress(scene: Scene) -> str:
-    """Says what the next block waits for, unless the first line does."""
+    """Says what the next block waits for."""
     if scene.margin.halted and not scene.margin.needs_byzantine:
-        # The first line names the missing validators, unless it tells of a fork.
-        return f"There is {shortage(scene)}." if scene.fork else ""
+        lacking = "leader" if scene.margin.lacks_leader else "quorum"
+        return f"Block {scene.model.height + 1} waits for a {lacking}."
     period = scene.service.periods[-1] if scene.service.periods else None
     if period and period.state == "changing-leader":
         # The period goes on after a new leader took over, until a client gets a result.
@@ -150,117 +151,6 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
     return f"for an honest validator to receive enough equal {votes[-1]} votes"
 
 
-def quorum(scene: Scene, *, with_roles: bool = True) -> str:
-    """Says how many more failures would halt the ledger, or why it has no quorum.
-
-    Byzantine and diverged validators don't count. Under PBFT, a validator that asks for a new
-    leader alone votes again only after the next view change. It doesn't take part, but would return
-    if the others needed it. So fewer failures may pause the network than would halt it. The
-    leader's failure always causes a pause.
-    """
-    margin = scene.margin
-    if margin.halted:
-        return _shortfall(scene)
-    verb = "can vote" if scene.view_change and not scene.alone else "take part"
-    if any(it.byzantine or (it.diverged and it.id not in scene.absent) for it in scene.voting):
-        verb = "are reliable"  # the margin leaves out the others, although they may well vote
-    count = len(margin.taking_part) - len(scene.alone)
-    text = f"{count} of {margin.n} validators {verb}; {margin.quorum} needed. "
-    pausing = failures_to_pause(scene)
-    if not pausing:
-        text += "A new leader will restore the quorum. "
-    if margin.more == 1 and margin.anyone:
-        return f"{text}One more failure halts it."
-    if margin.more == 1:
-        any_of = "any of " if len(margin.critical) > 1 else ""
-        return f"{text}It halts if {any_of}{names_of(scene, margin.critical)} fails."
-    present = {node.role for node in scene.info.nodes if node.id in margin.taking_part}
-    # If any k validators suffice, k roles with one validator each add no information.
-    informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
-    text += f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
-    if 0 < pausing < margin.more:
-        fewer = "A single failure only forces" if pausing == 1 else f"{pausing} failures only force"
-        return f"{text}. {fewer} a change of leader."
-    if with_roles and informative and len(present) > 1:
-        return f"{text}. Losing {summarise_roles(informative, present)} halts it too."
-    return f"{text}."
-
-
-def failures_to_pause(scene: Scene) -> int:
-    """The number of further failures that leave no quorum without those that wait alone."""
-    margin = scene.margin
-    if len(margin.taking_part) - len(scene.alone) < margin.quorum:
-        return 0
-    return max(1, margin.more - len(scene.alone))
-
-
-def _shortfall(scene: Scene) -> str:
-    margin = scene.margin
-    needed, able = f"A quorum needs {margin.quorum} validators", margin.quorum - margin.short
-    sides = [len(side) for side in margin.sides]
-    if margin.lacks_leader:
-        unable = "can't be relied on" if margin.needs_byzantine else "can't do so now"
-        return (
-            f"A quorum is left, but only {names_of(scene, margin.missing)} may lead, and {unable}."
-        )
-    if margin.needs_byzantine:
-        if any(node.byzantine for node in scene.voting):
-            return f"{needed}, and depends on Byzantine votes."
-        return f"{needed}, and soon can't count on those that have diverged."
-    if sides and sides[0] >= margin.quorum:
-        return f"{needed}, but too many links are cut."
-    if len(sides) > 1:
-        return f"{needed}, but the network is split {' | '.join(map(str, sides))}."
-    return f"{needed}, but {able} can vote."
-
-
-def shortage(scene: Scene) -> str:
-    """Says what a halted network lacks, such as ``no quorum without v1 and v2 (down)``."""
-    lacking = "leader" if scene.margin.lacks_leader else "quorum"
-    return f"no {lacking} without {'; '.join(blockers(scene))}"
-
-
-def blockers(scene: Scene) -> list[str]:
-    """Names the validators whose absence halts the network, grouped by their reason."""
-    sides = scene.margin.sides
-    is_tied = Inability.SPLIT in scene.margin.unlinked.values()
-    groups: dict[str, list[NodeId]] = {}
-    for id_ in scene.margin.missing:
-        # A party can be a member without running a node.
-        inability = scene.unable.get(id_, Inability.DOWN) or scene.margin.unlinked.get(id_)
-        if inability is None:
-            is_diverged = any(node.diverged for node in scene.probe.nodes if node.id == id_)
-            groups.setdefault("diverged" if is_diverged else "Byzantine", []).append(id_)
-        elif inability is Inability.DISPUTING:  # its label doesn't explain a halt
-            groups.setdefault(inability.words, []).append(id_)
-        elif inability is not Inability.SPLIT:
-            groups.setdefault(LABELS.get(inability, inability.words), []).append(id_)
-    parts = [f"{names_of(scene, ids)} ({reason})" for reason, ids in groups.items()]
-    if is_tied and len(sides[0]) == 1:
-        parts.append(f"links between {names_of(scene, [side[0] for side in sides])}")
-    elif is_tied:  # neither side is the one that is cut off
-        parts.append(f"links between {listed([f'({names_of(scene, side)})' for side in sides])}")
-    return parts
-
-
-def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
-    """Lists the validator roles whose outage, alone or in pairs, halts the network."""
-    alone = [c.groups[0] for c in coalitions if len(c.groups) == 1]
-    pairs = [c.groups for c in coalitions if len(c.groups) == 2]
-    losses = [f"every {role} validator" for role in alone]
-    while pairs:
-        counts = Counter(role for pair in pairs for role in pair)
-        role = max(counts, key=lambda one: (counts[one], one))
-        others = [a if b == role else b for a, b in pairs if role in (a, b)]
-        with_all = set(others) == set(present) - {role} and len(others) > 1
-        second = "those of any other role" if with_all else f"every {' or '.join(others)} validator"
-        losses.append(f"every {role} validator with {second}")
-        pairs = [pair for pair in pairs if role not in pair]
-    if coalitions and not losses:
-        return f"every {listed(list(coalitions[0].groups))} validator"
-    return ", or ".join(losses)
-
-
 def censorship(scene: Scene) -> str:
     """Says which open request has been kept out for longest, and by whom."""
     if not scene.kept_out:
@@ -275,28 +165,14 @@ def censorship(scene: Scene) -> str:
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 
 
-def _deed_of(scene: Scene, id_: NodeId) -> str:
-    """A validator's deed, in the words of the run's story; empty if its acts say more."""
-    for line in scene.model.history.faults:
-        deeds = scene.probe.deeds.get(line.index, ()) if line.until_us is None else ()
-        for own in (it for it in deeds if it.node == id_ and it.counts):
-            traits = traits_of(scene.info.faults[line.index].behaviour)
-            if own.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS):
-                return traits.DEED
-            if traits.TAKES_LEAD and "ignored" in own.counts:
-                return ACTS["ignored"]
-    return ""
-
-
 def attacks(scene: Scene) -> str:
     """Says what the validators of the active Byzantine faults have done so far."""
     groups: dict[str, list[NodeId]] = {}
     for node in scene.probe.nodes:
         if node.byzantine:
-            acts = {act for deeds in deeds_of(scene, node) for act in deeds.counts}
-            done = listed([words for act, words in ACTS.items() if act in acts])
-            done = _deed_of(scene, node.id) or done
-            done = done or "made no attack so far"
+            faults = (each.mark.fault for each in scene.present(node.id))
+            deeds = (deed_of(scene, node.id, index) for index in faults if index is not None)
+            done = listed(list(filter(None, deeds))) or "made no attack so far"
             if node.id not in scene.committee:
                 done += ", but cannot vote now"
             groups.setdefault(done, []).append(node.id)

@@ -9,7 +9,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, run, scenario
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.dashboard.support import live, note, screen, until
 
 pytestmark = pytest.mark.slow
 
@@ -111,8 +111,8 @@ def test_a_faked_order_for_the_queue_is_owed_like_a_vetoed_one():
 def test_the_dashboard_says_which_request_is_kept_out_and_by_whom(protocol):
     app = App(live(scenario(*settings(protocol), faults=attack("veto", 2))), 1_000)
     until(app.run, SECOND)
-    assert not label(screen(app, 80, 24), "CENSORED")
+    assert not note(app, "CENSORED")
     until(app.run, 12 * SECOND)
     text = screen(app, 80, 24)
-    assert label(text, "CENSORED") == "v0 and v1 keep out the TRANSFER of a, sent 10 s ago."
+    assert note(app, "CENSORED") == "v0 and v1 keep out the TRANSFER of a, sent 10 s ago."
     assert "STOPPED" not in text

@@ -7,7 +7,7 @@ import pytest
 from chainsim.dashboard.app import App
 from chainsim.runs.build import build
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import live, note, screen, until
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +44,7 @@ def test_elections_are_counted_and_no_leader_is_shown_while_they_fail() -> None:
     now, term = app.run.service().periods[-1], app.scene().view
     assert (now.state, now.cause) == ("changing-leader", f"{term - 2} {BECAUSE}")
     shown = screen(app, 80, 24)
-    assert f"electing a leader for term {term}; {term - 2} elections failed" in shown
+    assert f"electing a leader for term {term}; {term - 2} elections failed" in note(app, "NOW")
     assert "★" not in shown
 
 

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from chainsim import load, run
 from chainsim.cli.evidence import judged
+from chainsim.dashboard.app import App
 from chainsim.results.history.evidence import read_evidence
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused
@@ -20,6 +21,7 @@ from consensus.types import Committee, Member
 from scenarios.market.committee import keyless_committee
 from scenarios.market.genesis import cheap_genesis
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
+from tests.unit.dashboard.support import live, screen, until, validator_rows
 
 pytestmark = pytest.mark.slow
 
@@ -148,6 +150,17 @@ def test_a_proof_of_cheating_verifies_only_with_the_true_leaders(own_order, tmp_
 def test_one_function_gives_a_variant_its_own_order(base, rule, expected):
     c = cluster(4, protocol=variant(base, "Following", leader=rule, follows_leader=True))
     assert leaders_through_crashes(c) == expected
+
+
+def test_the_dashboard_follows_a_variants_own_order():
+    protocol = variant(Pbft, "Watched", leader=one_ahead, follows_leader=True)
+    settings = {"consensus.protocol": protocol, "faults": ["crash node=v1 at=2s for=10s"]}
+    app = App(live(load(BASE, settings)), 1_000)
+    for at_us, leader in ((1_000_000, "v1"), (8_000_000, "v2")):
+        until(app.run, at_us)
+        rows = validator_rows(screen(app, 80, 24))
+        assert [name for name, (_, lane) in rows.items() if lane.endswith("■")] == [leader]
+        assert rows[leader][0] == "leads"
 
 
 @pytest.mark.parametrize("own_order", [False, True])

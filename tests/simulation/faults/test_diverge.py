@@ -14,7 +14,7 @@ from chainsim.runs.build import build
 from nodes.ledger.values.records import Balance
 from tests.mutants.recovery import MUTANTS
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import box, live, screen, until, validator_rows
 from tests.unit.protocols.external.support import cli
 
 pytestmark = pytest.mark.slow
@@ -209,13 +209,16 @@ def test_dashboard_does_not_count_validators_whose_window_has_ended_towards_the_
     until(app.run, 4_500_000)
     assert not app.scene().margin.needs_byzantine
     assert app.scene().margin.missing == ("v1", "v2")
-    assert "at odds with the others'" in screen(app, 100, 30)
+    text = screen(app, 80, 24)
+    assert [validator_rows(text)[node][0] for node in ("v1", "v2")] == ["diverged"] * 2
+    # The balances differ by less than their rounding shows.
+    assert re.search(r" 100.00m \+0.0\d \+0.0\d$", box(text, "forked ledger")[1])
 
 
 def test_dashboard_says_that_a_validator_which_noticed_no_longer_votes():
     app = App(live(load(market("pbft"))), 1_000)
     until(app.run, 4_500_000)
-    assert "v1 is no longer voting." in screen(app, 100, 30)
+    assert "v1 is no longer voting after a miscalculation." in screen(app, 100, 30)
 
 
 def test_run_that_branches_from_its_baseline_equals_a_plain_run():

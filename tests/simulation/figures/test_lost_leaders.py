@@ -20,7 +20,7 @@ from scenarios.warning.few_leaders import few_leaders_advice
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
-from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.dashboard.support import cause, live, screen, tile, until
 
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 CRASH = 'kind = "crash"; node = "v1"'
@@ -106,11 +106,11 @@ def test_the_margin_counts_the_leaders_that_are_left():
 def test_the_dashboard_names_the_missing_leader():
     app = App(live(scenario_of(CRASH + '; at = "100ms"')), 1_000)
     until(app.run, 90_000)
-    assert label(screen(app, 80, 24), "HEALTHY").endswith("only v1 may lead.")
+    assert cause(screen(app, 80, 24)).endswith("only v1 may lead.")
     until(app.run, 900_000)
     shown = screen(app, 80, 24)
-    assert label(shown, "STOPPED").endswith("there is no leader without v1 (down).")
-    assert label(shown, "QUORUM").startswith("A quorum is left, but only v1 may lead")
+    assert cause(shown) == "No leader: v1 is down; no other validator may lead."
+    assert tile(shown, "quorum") == "NO LEADER; 3 vote, need 3"
 
 
 def test_the_summary_tells_the_list_and_a_stop_without_a_leader(tmp_path):

@@ -9,7 +9,7 @@ from chainsim.runs.build import build
 from chainsim.studies.stress.screening.probe import Probe
 from scenarios.loader import load_text
 from tests.simulation.figures.service_runs import SECOND, run
-from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.dashboard.support import cause, live, screen, until
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -103,7 +103,7 @@ def test_the_dashboard_names_the_time_out_before_it_expires():
     scenario = load_text(MARKET, "standby")
     app = App(live(scenario), 1_000)
     until(app.run, scenario.faults[0].at + 110 * SECOND)
-    assert "time-out that has doubled to 64 s" in label(screen(app, 200, 50), "STOPPED")
+    assert "time-out that has doubled to 64 s" in cause(screen(app, 200, 50))
 
 
 def test_screening_takes_the_worst_leader_and_starts_the_timers_at_the_first_step():

@@ -14,7 +14,7 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.rows import GAP, figure_rows
 from scenarios.loader import load_text
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import finish, label, live, screen, until
+from tests.unit.dashboard.support import finish, in_view, live, note, screen, until
 
 pytestmark = pytest.mark.slow
 
@@ -72,7 +72,7 @@ def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
     app = App(live(load_text(text)), 1_000)
     finish(app.run)
     app.press("tab")
-    assert expected in label(screen(app, 120, 40), "SERVICE")
+    assert expected in note(app, "SERVICE", (120, 40))
 
 
 def test_uptime_ends_when_the_user_leaves_the_dashboard():
@@ -110,7 +110,7 @@ def test_a_payment_is_due_from_the_first_moment_of_its_wait():
     steps = pay("2s", "1.00 USD"), pay("5s", "20.00 USD"), pay("8s", "300.00 USD")
     app = App(live(load_text(market(*steps))), 1_000)
     until(app.run, 5_500_000)
-    text = " ".join(screen(app, 100, 40).split())
+    text = " ".join(screen(in_view(app, "market"), 100, 40).split())
     assert "1.00 USD settled of 21.00 USD due so far" in text
     assert "due 20.00 USD ash to oak since 00:00:05" in text
     assert "next 300.00 USD" in text

@@ -20,7 +20,17 @@ from tests.mutants.edits import table
 from tests.properties.governed_markets import governed_market
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
+from tests.unit.dashboard.support import (
+    arrive,
+    cause,
+    finish,
+    live,
+    screen,
+    small,
+    tile,
+    until,
+    unwatched,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -205,7 +215,9 @@ def test_a_newcomer_that_never_catches_up_is_told_as_such():
     assert "not voting east never caught up after joining |" in text_and_notices(scenario)[0]
     app = App(live(scenario), 1_000)
     until(app.run, 4_000_000)
-    assert "east is frozen and not caught up" in screen(app, 160, 50)
+    text = screen(app, 160, 50)
+    assert cause(text) == "east is frozen."
+    assert "; 4 vote, need 4;" in tile(text, "quorum")
 
 
 def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():

@@ -23,7 +23,7 @@ from nodes.ledger.execution import Ledger
 from scenarios.loader import load
 from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario, totals
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import in_view, live, screen, until
+from tests.unit.dashboard.support import in_view, live, screen, tile, until
 
 pytestmark = pytest.mark.slow
 
@@ -299,7 +299,7 @@ def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     run = live(scenario())
     app = in_view(App(run, None), "consensus")
     until(run, 15_000_000)
-    assert "overdue" not in screen(app, 80, 24)
+    assert tile(screen(app, 80, 24), "money") == "SAFE; nothing overdue"
     until(run, 16_000_000)
-    assert "MONEY    ✓ safe, but 1.17 billion PKR overdue" in screen(app, 80, 24)
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 1.17bn PKR overdue"
     assert "✗ redemption of MTB-84D-05MAR2021, due 2021-03-05" in screen(app, 200, 70)

@@ -4,10 +4,9 @@ import pytest
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.lanes import LaneState
-from chainsim.dashboard.panels.lanes import lanes_of
+from chainsim.dashboard.model.vitals import Health, network_of, quorum_of
+from chainsim.dashboard.panels.lanes import marks_of
 from chainsim.dashboard.panels.time_axis import time_axis
-from chainsim.dashboard.sentences.health import Health, judge, troubles
-from chainsim.dashboard.sentences.situation import failures_to_pause, quorum
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.service.reasons import TEMPLATES, Reason
@@ -35,20 +34,20 @@ def scene_at(app, at_s):
 
 
 def present_state(scene, node):
-    return lanes_of(scene, time_axis(scene, 60))[node][-1][0]
+    return marks_of(scene, node, time_axis(scene, 60))[-1].state
 
 
 @pytest.mark.parametrize(("name", "fault", "node", "state"), CASES)
 def test_dashboard_is_degraded_by_a_validator_that_stopped_voting(name, fault, node, state):
     app = App(live(scenario_of(name, fault)), 1_000)
-    assert judge(scene_at(app, 2))[0] is Health.HEALTHY
+    assert network_of(scene_at(app, 2)).health is Health.HEALTHY
     scene = scene_at(app, 19)
-    assert judge(scene)[0] is Health.DEGRADED
-    assert list(troubles(scene)) == [node]
+    assert network_of(scene).health is Health.DEGRADED
+    assert list(scene.troubles) == [node]
     assert present_state(scene, node) is state
-    assert failures_to_pause(scene) == 1
+    assert quorum_of(scene).spare == 0
     # Only a validator that waits alone returns after a change of leader.
-    assert ("change of leader" in quorum(scene)) == (state is LaneState.WAITS_ALONE)
+    assert (scene.margin.more == 2) == (state is LaneState.WAITS_ALONE)
 
 
 @pytest.mark.parametrize(("name", "fault", "node"), [case[:3] for case in CASES])
@@ -64,10 +63,10 @@ def test_summary_shows_a_validator_that_stopped_voting_as_absent(name, fault, no
 def test_network_is_healthy_again_once_its_attacker_is_expelled():
     fault = "byzantine node=exchange-b behaviour=silent at=3s"
     app = App(live(scenario_of("programme", fault)), 1_000)
-    assert judge(scene_at(app, 5))[0] is Health.DEGRADED
+    assert network_of(scene_at(app, 5)).health is Health.DEGRADED
     press(app, *":expel exchange-b", "enter")
     scene = scene_at(app, 9)
-    assert judge(scene)[0] is Health.HEALTHY
+    assert network_of(scene).health is Health.HEALTHY
     assert present_state(scene, "exchange-b") is LaneState.REMOVED
 
 

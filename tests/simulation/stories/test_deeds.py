@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from functools import cache
 
 import pytest
@@ -20,7 +19,7 @@ from chainsim.runs.recorded import summarise
 from chainsim.support.text.quantities import plural, seconds
 from scenarios.loader import load, load_text
 from tests.unit.cli.printed import told
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import live, note, screen, until, validator_rows
 
 pytestmark = pytest.mark.slow
 
@@ -195,8 +194,14 @@ def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_acti
     app = App(live(load_text(text)), 1_000)
     until(app.run, SECOND + 200_000)
     frame = screen(app, 170, 45)
-    assert "v0 sent conflicting proposals to different validators. v6 made no attack" in frame
-    assert re.findall(r"^...(v\d) .*‼", frame, re.MULTILINE) == ["v0"]
+    assert "v0 sent conflicting proposals to different validators. v6 made no attack" in note(
+        app, "ATTACK", (170, 45)
+    )
+    assert [state for state, _ in validator_rows(frame).values()] == [
+        "Byzantine",
+        *["votes"] * 5,
+        "Byzantine, no attack yet",
+    ]
 
 
 @pytest.mark.parametrize(("second_at", "is_told"), [("0s", True), ("2s", False)])

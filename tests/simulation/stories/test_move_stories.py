@@ -104,7 +104,7 @@ def test_a_move_that_a_fault_prevents_costs_its_customer_nothing():
 def test_the_dashboard_shows_a_move_without_its_placeholders():
     app = App(live(chainsim.load(market({"move": "ivy", "to": "elm"}, schema=6))), 1_000)
     until(app.run, 5_000_000)
-    assert "ivy moves 5.00 USD from account ivy/cash" in screen(in_view(app, "programme"), 100, 40)
+    assert "ivy moves 5.00 USD from account ivy/cash" in screen(in_view(app, "programme"), 160, 40)
     text = screen(in_view(app, "market"), 100, 40)
     assert "move of USD from ivy/cash to ivy/elm" in text
     assert "move of NOTE" not in text

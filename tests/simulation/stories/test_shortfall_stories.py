@@ -14,7 +14,7 @@ from chainsim.report.pages.ledger import measures
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.quantities import ppm_percent
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import box, live, screen, until
 
 pytestmark = pytest.mark.slow
 
@@ -69,7 +69,7 @@ def pages(document: dict, run: chainsim.Run) -> list[str]:
     until(app.run, 40_000_000)
     in_report = measures(run.folder, load(document)).warnings
     texts = repr(run.chain.holders("TEA")), repr(run.chain.programme()), str(in_report)
-    panel = screen(app, 80, 24).partition("─ Programme")[2].partition("─ Activity")[0]
+    panel = " ".join(box(screen(app, 80, 24), "tokens"))
     return [" ".join(text.split()) for text in (*texts, panel)]
 
 

@@ -15,7 +15,7 @@ import chainsim as api
 from chainsim.dashboard.app import App
 from chainsim.support.exit_codes import Refused
 from tests.unit.cli.conftest import ROOT
-from tests.unit.dashboard.support import finish, label, live, screen
+from tests.unit.dashboard.support import finish, live, note, screen, tile
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -163,5 +163,5 @@ def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, sm
 def test_small_dashboard_shows_both_failed_and_late_money(outage):
     app = App(live(outage.scenario), None)
     finish(app.run)
-    assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe, but 700 JPY failed")
-    assert label(screen(app, 80, 24), "EARLIER").startswith("950.25 EUR missed")
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 700 JPY failed"
+    assert note(app, "EARLIER").startswith("950.25 EUR missed")

@@ -12,9 +12,9 @@ from itertools import takewhile
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import Scene, properties
+from chainsim.dashboard.panels.lanes import state_of
 from chainsim.dashboard.panels.vote_table import letters_of
 from chainsim.dashboard.sentences import situation
-from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Agreed, Executed, Sent
 from consensus.messages import Proposal, Vote
@@ -87,7 +87,7 @@ class Audit:
     def _read_frames(self) -> None:
         scene = self._app.scene()
         for width, height in SIZES:
-            lines = screen(self._app, width, height).splitlines()[1:-1]
+            _, *lines, keys = screen(self._app, width, height).splitlines()
             top = list(takewhile(lambda line: not line.startswith("─ "), lines))
             # The table ends where the next panel or column begins.
             title, *below = lines[len(top) :]
@@ -96,19 +96,19 @@ class Audit:
             below = [line[: edge.start() + 1].rstrip() for line in below]
             table = list(takewhile(lambda line: line and not line.startswith("─ "), below))
             self.counts["frames"] += 1
-            for problem in (*self._top(scene, top), *self._table(scene, title, table)):
+            for problem in (*self._top(scene, top, keys), *self._table(scene, title, table)):
                 self.problems.append(f"{scene.now_us} us, {width}x{height}: {problem}")
 
-    def _top(self, scene: Scene, lines: list[str]) -> Iterator[str]:
+    def _top(self, scene: Scene, lines: list[str], keys: str) -> Iterator[str]:
         text = " ".join(" ".join(lines).split())
         if "…" in text:
             yield "a top line is cut off"
         for sentence in (situation.leader(scene), situation.progress(scene)):
             if sentence not in text:
                 yield f"missing: {sentence}"
-        if bool(scene.fork) != text.startswith("FORK"):
+        if bool(scene.fork) != ("FORKED" in text):
             yield "the fork is not told"
-        if scene.verdict and "RESULT" not in text:
+        if scene.verdict and "result: " not in keys:
             yield "the result is not told"
 
     def _table(self, scene: Scene, title: str, lines: list[str]) -> Iterator[str]:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from functools import cache
+from itertools import takewhile
 
 from chainsim.dashboard.app import App
+from chainsim.dashboard.drawing.grid import grid_of
 from chainsim.dashboard.model.facts import Tab
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.panels.rows import cells
@@ -158,15 +160,69 @@ def baseline() -> RunResult:
 
 
 def label(text: str, name: str) -> str:
-    """The status line with this label, joined with its continuations; empty if there is none."""
+    """The note with this label, joined with its continuations; empty if there is none."""
     found = re.search(rf"^ {name} +(.*(?:\n {{10}}\S.*)*)", text, re.MULTILINE)
     return " ".join(line.strip() for line in found[1].splitlines()) if found else ""
 
 
+def note(app: App, name: str, size: tuple[int, int] = (80, 24)) -> str:
+    """The note with this label, from the view that has it. The shown view stays the same."""
+    before = app.tab
+    view: Tab = "market" if name in ("MONEY", "EARLIER") else "consensus"
+    text = screen(in_view(app, view), *size)
+    in_view(app, before)
+    return label(text, name)
+
+
+def tile(text: str, title: str) -> str:
+    """A tile's lines, such as ``NO SPARE; 3 vote, need 3``. Its row of dots is left out."""
+    top, *lines = text.splitlines()[1:]
+    if not top.startswith("╭"):  # on a narrow screen, a tile is one line
+        line = next(line for line in (top, *lines) if line.startswith(f"  {title} "))
+        return "; ".join(re.split("  +", line[10:].strip()))
+    start = top.index(f"╭ {title} ")
+    end = top.index("╮", start)
+    inside = takewhile(lambda line: line[start] == line[end] == "│", lines)
+    return "; ".join(line[start + 1 : end].strip().partition("  ")[0] for line in inside)
+
+
+def cause(text: str) -> str:
+    """The sentence below the tiles."""
+    lines = text.splitlines()
+    return lines[6 if lines[5].startswith("╰") else 5].strip()
+
+
 def first_line(text: str) -> str:
-    """The verdict on the present with its words, such as ``DEGRADED since 1 s: v0 is down.``"""
-    verdict = text.splitlines()[1].split()[0]
-    return f"{verdict} {label(text, verdict)}"
+    """The network's health with its cause, such as ``DEGRADED since 1 s: v0 is down.``"""
+    word, figure, *_ = tile(text, "network").split("; ")
+    return f"{word} {figure}: {cause(text)}"
+
+
+def validator_rows(text: str) -> dict[str, tuple[str, str]]:
+    """The present state and the lane of each row of the opening view, by the shown name."""
+    lines = text.splitlines()
+    first = next(place for place, line in enumerate(lines) if re.match(r"╭ \d+ valid", line))
+    width = len(lines[first])
+    columns = grid_of(width, len(lines), 1).columns
+    rows = {}
+    for line in takewhile(lambda line: line.startswith("│"), lines[first + 1 :]):
+        if name := line[4 : 1 + columns.name].strip():
+            state = line[1 + columns.name :][: columns.state].strip()
+            rows[name] = state, line[1 + columns.labels : -2].lstrip()
+    return rows
+
+
+def box(text: str, title: str) -> list[str]:
+    """The lines of a lower box of the opening view, with single spaces."""
+    lines = text.splitlines()
+    first, found = next(
+        (place, found)
+        for place, line in enumerate(lines)
+        if (found := re.search(f"[├┬] {title} [^┬┤]*", line))
+    )
+    inside = takewhile(lambda line: line.startswith("│"), lines[first + 1 :])
+    cut = (" ".join(line[found.start() + 1 : found.end()].split()) for line in inside)
+    return [line for line in cut if line]
 
 
 def table_row(text: str, name: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""The dashboard's status lines, read from the screen and compared with the simulation's state."""
+"""The dashboard's tiles and notes, read from the screen and compared with the simulation."""
 
 from __future__ import annotations
 
@@ -7,11 +7,19 @@ import re
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.sentences.situation import summarise_roles
-from chainsim.results.figures.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
-from tests.unit.dashboard.support import first_line, in_view, label, live, screen, table_row, until
+from tests.unit.dashboard.support import (
+    cause,
+    first_line,
+    in_view,
+    label,
+    live,
+    screen,
+    table_row,
+    tile,
+    until,
+)
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
@@ -32,12 +40,12 @@ def named(sentences: str, predicate: str) -> set[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MOMENTS)
 def test_status_lines_match_the_simulation_state(name: str) -> None:
-    app = App(live(load(name, FAST)), 1_000)
+    app = in_view(App(live(load(name, FAST)), 1_000), "consensus")
     app.press("v")
     seen: set[str] = set()
     for at_us in MOMENTS[name]:
         until(app.run, at_us)
-        text = screen(app, 160, 40)
+        text = screen(app, 160, 48)
         world = app.run.simulation.world
         hosts = world.validators
         n = len(hosts)
@@ -59,10 +67,8 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         down = {host.id for host in hosts if not host.up}
         cut = any(host.rules.get(other.instance) for host in hosts for other in hosts)
         assert {host.id for host in hosts if table_row(text, host.id)[0] == "down"} == down
-        states = re.sub("(┌|planned: ).*", "", text)  # labels tell of other times too
-        assert ("cut off" in states) == (cut and len(down) < n)
-        if "no quorum without" not in health:
-            assert named(health, "down") == down
+        assert bool(re.search("cut off|side of", text)) == (cut and len(down) < n)
+        assert named(cause(text).removeprefix("No quorum:"), "down") == down
         if down or cut:
             assert health.startswith(("DEGRADED", "STOPPED"))
         # Quorum margin.
@@ -71,17 +77,14 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         left = n - len(down | byzantine)
         if not cut and left >= quorum_size(n):
             more = left - quorum_size(n) + 1
-            words = "One more failure halts" if more == 1 else f"{more} more failures halt"
-            assert f"{words} it" in label(text, "QUORUM")
+            assert f"{more} more failure" in tile(text, "quorum")
         elif not cut and left + len(byzantine - down) < quorum_size(n):
-            assert label(text, "QUORUM").startswith("A quorum needs")
+            assert tile(text, "quorum").startswith("LOST")
             seen.add("halted")
         # Money.
-        if app.scene().market.held:
-            assert label(text, "MONEY").startswith("✓ safe, but ")
-            assert label(text, "MONEY").endswith(" waiting")
-        else:
-            assert label(text, "MONEY").startswith("✓ safe: ")
+        is_waiting = any(item.rows for item in app.scene().market.held)
+        figure = ".* waiting" if is_waiting else "nothing overdue"
+        assert re.match(f"SAFE; {figure};", tile(text, "money"))
     assert "primary" in seen
     if name == "cascading-primary-crashes":
         assert {"view change", "halted"} & seen
@@ -92,49 +95,9 @@ def test_money_line_reports_a_safety_violation() -> None:
     app = in_view(App(live(load("amnesia-beyond-f", FAST)), 1_000), "consensus")
     until(app.run, 12_000_000)
     text = screen(app, 120, 40)
-    assert label(text, "MONEY").startswith("✗ NOT SAFE: ")
+    assert tile(text, "money").startswith("NOT SAFE; ")
     assert re.search(r"agreement.* violated", label(text, "MONEY"))
     assert "─ Checks: " in text
     assert "VIOLATED" in text
     app.run.model.money.total["PKR"] += 1  # corrupt the books directly
     assert "balances of PKR don't add up" in screen(app, 120, 40)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("at_us", "wanted"),
-    [
-        (1_000_000, "Losing every exchange validator with those of any other role halts it too."),
-        (7_000_000, "2 more failures halt it. Losing every exchange validator halts it too."),
-    ],
-)
-def test_quorum_line_names_the_halting_roles_at_80_columns(at_us: int, wanted: str) -> None:
-    app = in_view(App(live(load("sovereign-day", FAST)), 1_000), "consensus")
-    until(app.run, at_us)
-    assert label(screen(app, 80, 24), "QUORUM").endswith(wanted)
-
-
-@pytest.mark.parametrize(
-    ("roles", "needed", "words"),
-    [
-        (
-            "exchange exchange bank ministry",
-            2,
-            "every exchange validator, or every ministry validator with every bank validator",
-        ),
-        (
-            "exchange exchange bank ministry other",
-            3,
-            "every exchange validator with those of any other role",
-        ),
-        (
-            "exchange exchange bank bank ministry",
-            4,
-            "every exchange validator with every bank validator",
-        ),
-    ],
-)
-def test_halting_roles_are_summarised_as_singles_and_pairs(
-    roles: str, needed: int, words: str
-) -> None:
-    assert summarise_roles(smallest(roles.split(), needed), set(roles.split())) == words

@@ -42,7 +42,7 @@ def test_cached_panels_equal_freshly_drawn_panels() -> None:
         assert watched.frame(200, 60) == watched.frame(200, 60)
     with patch.object(watched._panels, "_draw", wraps=watched._panels._draw) as draw:
         watched.frame(200, 60)
-    assert draw.call_count == 0
+    assert {call.args[0] for call in draw.call_args_list} == {"history", "votes"}  # show the clock
 
 
 @pytest.mark.slow
@@ -111,7 +111,7 @@ def test_every_key_can_be_pressed_at_any_time(
             app.press(key)
             app.press("escape")
             arrive(app.run)
-            assert "QUORUM" in screen(app, 80, 24), key
+            assert "╭ quorum " in screen(app, 80, 24), key
     assert len(list(tmp_path.iterdir())) == 3
 
 
@@ -209,7 +209,7 @@ def test_times_and_bars_are_formatted_compactly() -> None:
 def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
     until(app.run, 1_500_000)
-    assert " in round 0, " in screen(app, 120, 44)
+    assert " in round 0, " in screen(app, 160, 48)
     app.press("?")
     text = screen(app, 120, 60)
     assert "★ proposer" in text

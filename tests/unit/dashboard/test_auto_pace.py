@@ -36,7 +36,7 @@ def test_clock_waits_for_an_overlay_until_the_user_sets_a_speed() -> None:
     app = in_view(App(live(load("sovereign-week")), AUTOMATIC), "consensus")
     app.press("enter")
     app.tick(EVER_NS)
-    assert "▶ waiting for you  2021-03-01 00:00:00.000" in screen(app, 80, 24)
+    assert "Mon 00:00:00.000   ▶ waiting for you" in screen(app, 80, 24)
     for key in ("escape", "+", "enter"):
         app.press(key)
     assert "running x2" in screen(app, 80, 24)

@@ -25,11 +25,13 @@ from tests.unit.dashboard.support import (
     EVENING,
     HOUR_US,
     PAYMENT,
+    box,
     finish,
     in_view,
     live,
     press,
     screen,
+    tile,
     until,
     unwatched,
 )
@@ -156,7 +158,7 @@ def test_a_verb_interrupts_skipped_hours_and_waits_for_its_crashed_sender() -> N
     until(app.run, 12 * HOUR_US)
     assert "✓ final" in command(app, "pay 1 EUR from oak to ash", 4 * HOUR_US + 10**6)
     assert "WAITING since" in command(app, "pay 2 EUR from ash to oak", HOUR_US // 4)
-    assert "2.00 EUR waiting" in screen(app, 80, 24)
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 2 EUR waiting"
     assert "✓ final" in command(app, "heal ash", HOUR_US // 4)
     assert_repeats(app)
 
@@ -227,7 +229,7 @@ def test_typed_issues_of_gold_and_the_scenarios_own_are_all_backed(at_us: int) -
 
 def test_the_first_frames_show_running_validators_seconds_and_no_rate() -> None:
     app = in_view(market(at_us=0), "market")
-    assert "4 of 4 validators take part" in drawn(app)
+    assert "4 vote, need 3" in drawn(app)
     press(app, "tab")
     for at_us in (0, 50_000, 500_000, 1_050_000):
         until(app.run, at_us)
@@ -256,9 +258,9 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
 def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None:
     app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
     text = command(app, "admit zed; isolate zed", 5_000_000)
-    wide = screen(app, 100, 60)
-    assert f"candidate, {app.run.model.height} behind, cut off" in wide
-    assert "waits for zed to catch up" in wide
+    assert "↓ 1 more: candidate, cut off" in screen(app, 100, 60)
+    assert "waits for zed to catch up" in screen(in_view(app, "market"), 100, 60)
+    in_view(app, "programme")
     assert "zed must catch up before its seat is voted" in text
     text = command(app, "heal; crash zed", 60_000_000)
     assert "zed had not caught up when its admission ended" in text
@@ -322,8 +324,8 @@ def test_crash_key_crashes_a_restarted_validator_again() -> None:
     assert not app.run.simulation.world.network.hosts["exchange-b"].up
 
 
-def test_label_of_a_crash_ends_with_the_restart_that_has_ended_it() -> None:
-    assert re.search(r"┌.* down, \S+ to \S+", screen(revived(), 200, 60))
+def test_entry_of_a_crash_ends_with_the_restart_that_has_ended_it() -> None:
+    assert re.search(r" down [\d.]+ m?s$", box(screen(revived(), 200, 60), "history")[0])
 
 
 def test_help_command_lists_all_commands_on_the_page_that_it_opens() -> None:

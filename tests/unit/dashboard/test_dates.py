@@ -12,7 +12,19 @@ from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
-from tests.unit.dashboard.support import arrive, finish, in_view, label, live, screen, small, until
+from tests.unit.dashboard.support import (
+    arrive,
+    box,
+    finish,
+    in_view,
+    label,
+    live,
+    note,
+    screen,
+    small,
+    tile,
+    until,
+)
 
 FRIDAY: Final = """
 schema = 1
@@ -87,26 +99,24 @@ def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
     go(app, "2021-03-05T00:10")
     app.press("c")
     text = screen(app, 200, 60)
-    assert "PAUSED  2021-03-05 00:10:00.000000  height" in text
+    assert "Fri 2021-03-05 00:10:00.000000   ‖ PAUSED" in text
     assert " 00:04:00.000 ! mof's client process is down" in text
     assert "crash begins: mof, v3, mof's client" in text
     assert "mof boots at 2021-03-05 00:10:00.000001" in text
     assert ".desk" not in text
-    assert "since 00:04:00" in screen(in_view(app, "programme"), 200, 60)
+    assert box(screen(in_view(app, "programme"), 200, 60), "history")[0].startswith("00:04:00 ")
 
 
 @pytest.mark.slow
 def test_money_line_reports_payments_made_later_than_planned() -> None:
     app = App(live(friday()), 1_000)
     until(app.run, 800_000_000)
-    assert label(screen(app, 80, 24), "MONEY") == "✓ safe, but 31,250.00 PKR waiting"
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 31,250 PKR waiting"
     app.press("tab")
-    assert label(screen(app, 80, 24), "MONEY") == "✓ safe, but 31,250.00 PKR waiting"
+    assert label(screen(app, 80, 24), "MONEY") == "31,250.00 PKR waiting"
     finish(app.run)
-    assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe: ")
-    assert label(screen(app, 80, 24), "EARLIER") == (
-        "31,250.00 PKR was delayed by 9 min, but met its deadline"
-    )
+    assert tile(screen(app, 80, 24), "money") == "SAFE; nothing overdue"
+    assert note(app, "EARLIER") == ("31,250.00 PKR was delayed by 9 min, but met its deadline")
 
 
 @pytest.mark.slow
@@ -114,8 +124,8 @@ def test_compressed_days_show_the_date_beside_the_virtual_time() -> None:
     app = App(live(load("sovereign-day", ["consensus.signatures=fast"])), 1_000)
     until(app.run, 10_000_000)
     text = screen(app, 120, 40)
-    assert "10.000 of 140 s (2021-03-03)" in text
-    assert " s (2021-03-03), as Ministry of Finance was down" in text
+    assert "2021-03-03 10.000 of 140 s" in text
+    assert " s (2021-03-03), as Ministry of Finance was down" in note(app, "NOW", (120, 40))
 
 
 def test_events_of_another_day_carry_their_dates() -> None:

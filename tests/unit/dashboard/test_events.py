@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load
-from tests.unit.dashboard.support import in_view, label, live, press, screen, small, until
+from tests.unit.dashboard.support import in_view, live, note, press, screen, small, until
 
 pytestmark = pytest.mark.slow
 
@@ -49,7 +49,7 @@ def test_a_refusal_is_found_by_its_words_its_time_and_its_code(words) -> None:
 def test_the_filter_finds_a_deal_in_the_words_of_the_activity() -> None:
     app = in_view(programme(), "programme")
     press(app, "escape")
-    buyer, quantity = re.search(r"\d (\w+ \w+) +buys +(\S+)", screen(app, 80, 24)).groups()
+    buyer, quantity = re.search(r"\d (\w+ \w+) +buys +(\S+)", screen(app, 120, 36)).groups()
     assert re.search(f"settled {buyer} +buys +{quantity}", events(app, f"{buyer} buys {quantity}"))
 
 
@@ -91,7 +91,7 @@ def test_an_attack_is_named_by_what_the_validator_did() -> None:
     )
     app = App(live(small(fault)), 1_000)
     until(app.run, 4_000_000)
-    assert label(screen(app, 100, 30), "ATTACK") == "v3 signed conflicting votes."
+    assert note(app, "ATTACK", (100, 30)) == "v3 signed conflicting votes."
 
 
 @pytest.mark.parametrize(("quit_s", "refused"), [("1", []), ("4", ["E_FREE_BAL"])])

@@ -24,6 +24,7 @@ from tests.unit.dashboard.support import (
     in_view,
     label,
     live,
+    note,
     screen,
     small,
     until,
@@ -38,9 +39,10 @@ def outage(length: str = 'for = "12s"', expect: str = "") -> Scenario:
     return load_text(text + expect)
 
 
-def label_style(app: App, name: str) -> str:
-    rows = (one for _, _, _, one in app.frame(120, 40) if one)
-    return next(one[0][1] for one in rows if one[0][0].strip() == name)
+def result_style(app: App) -> str:
+    """The style of the result, which ends the row of keys."""
+    *_, (_, _, _, keys) = app.frame(120, 40)
+    return keys[-2][1]
 
 
 @pytest.mark.parametrize(
@@ -73,7 +75,7 @@ def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
     assert "no quorum; uptime " in label(text, "SERVICE")
     assert ", time down at least 10" in label(text, "SERVICE")
     assert re.search(
-        r" waiting time .*\n +max 10 s +.*█\n", screen(in_view(app, "overview"), 80, 30)
+        r" wait for finality +peak 10 s +.*█ │\n", screen(in_view(app, "overview"), 80, 30)
     )
 
 
@@ -93,7 +95,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
         until(app.run, at_us)
         read_us.append(app.scene().reading.requests.end_us)
     assert read_us == [500_000] * 5 + [1_000_000] * 3
-    assert label(screen(app, 80, 24), "FINALITY").startswith("at 1 s: finality p50 ")
+    assert note(app, "FINALITY").startswith("at 1 s: finality p50 ")
     app.press("space")
     assert app.scene().reading.requests.end_us == 1_200_000
     assert app.scene().reading is app.scene().reading
@@ -107,7 +109,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     [
         (small(), "calm", "✓ everything holds, exit code 0; digest "),
         (outage(), "warn", "! no service for 13.16 s"),
-        (outage(expect='finality_p99 = "2s"'), "alarm", "✗ an expectation fails, exit code 1"),
+        (outage(expect='finality_p99 = "2s"'), "bad", "✗ an expectation fails, exit code 1"),
     ],
     ids=["good", "warning", "bad"],
 )
@@ -116,9 +118,10 @@ def test_result_line_shows_the_text_and_colour_of_the_run_outcome(
 ) -> None:
     app = App(live(scenario), 1_000)
     digest = finish(app.run).digest[:8]
-    text = screen(app, 80, 24)
+    assert result_style(app) == style
+    assert f"exit {int(style == 'bad')} ╯" in screen(app, 80, 24)
+    text = screen(in_view(app, "consensus"), 80, 30)
     assert label(text, "RESULT").startswith(start)
-    assert label_style(app, "RESULT") == style
     assert digest in text
     assert ("everything holds" in text) == (style == "calm")
     assert ("no service for 13.16 s" in text) == (style != "calm")
@@ -126,4 +129,4 @@ def test_result_line_shows_the_text_and_colour_of_the_run_outcome(
 
 def test_replay_line_takes_its_colour_from_the_tone_and_not_from_the_text() -> None:
     app = App(live(), 1_000, replay=lambda _: Statement("REPLAY", "bad", "equal"))
-    assert label_style(app, "REPLAY") == "alarm"
+    assert result_style(app) == "bad"

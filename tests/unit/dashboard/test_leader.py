@@ -13,7 +13,7 @@ from chainsim.dashboard.sentences.situation import leader
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.records import Reached
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import TEXT, finish, label, live, screen, small, until
+from tests.unit.dashboard.support import TEXT, finish, in_view, label, live, screen, small, until
 
 
 @pytest.mark.parametrize(
@@ -45,7 +45,7 @@ def test_view_that_one_validator_entered_without_a_cause_changes_no_leader() -> 
     app = App(live(small()), 1_000)
     until(app.run, 300_000)
     app.run.simulation.recorder.record(Reached(300_000, "v2", "new-view-entered", 200, 0, b""))
-    text = screen(app, 120, 40)
+    text = screen(in_view(app, "consensus"), 120, 40)
     assert label(text, "NOW").startswith("v0 leads view 0. ")
     assert "entered view 200" in text
     assert not [line for line in text.splitlines() if line.endswith(":")]

@@ -23,7 +23,7 @@ from tests.unit.dashboard.support import (
     baseline,
     finish,
     live,
-    screen,
+    note,
     small,
     until,
     unwatched,
@@ -75,10 +75,10 @@ def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
 def test_live_outsider_is_shown_as_rejected_and_gives_the_saved_digest() -> None:
     app = App(live(), 1_000)
     until(app.run, 500_000)
-    assert "FORGED" not in screen(app, 80, 24)
+    assert not note(app, "FORGED")
     app.run.inject(FAULTS["outsider"](at=600_000))
     until(app.run, 700_000)
-    assert "The validators rejected 12 messages from a non-member." in screen(app, 80, 24)
+    assert note(app, "FORGED") == "The validators rejected 12 messages from a non-member."
     result, alone = finish(app.run), unwatched(app.run.scenario)
     assert (result.digest, result.rejected) == (alone.digest, alone.rejected)
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.model.margin import cut_off, margin
+from chainsim.dashboard.model.margin import margin
 from chainsim.trace.quorums import groups
 
-SEVEN = dict(zip("abcdefg", ("m", "c", "l", "r", "x", "x", "b"), strict=True))
-"""Seven validators with their roles: the quorum is 5."""
+SEVEN = "abcdefg"
+"""Seven validators: the quorum is 5."""
 
 
 def cut(one: str, other: str) -> set[tuple[str, str]]:
@@ -19,9 +19,6 @@ def cut(one: str, other: str) -> set[tuple[str, str]]:
 def test_seven_healthy_validators_have_a_margin_of_three() -> None:
     found = margin(SEVEN, "abcdefg", set())
     assert (found.more, found.quorum, found.missing, found.halted) == (3, 5, (), False)
-    # Both exchanges and any other validator, or any three others.
-    assert found.coalitions[0].groups == ("b", "x")
-    assert {coalition.members for coalition in found.coalitions} == {3}
     assert found.critical == ()
 
 
@@ -60,28 +57,21 @@ def test_one_cut_link_lowers_the_margin_without_excluding_a_validator() -> None:
     # If two other nodes fail, each end of the cut link hears only four of the remaining five.
     found = margin(SEVEN, "abcdefg", cut("a", "b"))
     assert (found.more, found.taking_part) == (2, tuple("abcdefg"))
-    assert ("l", "r") in [coalition.groups for coalition in found.coalitions]
-    assert ("c", "m") not in [coalition.groups for coalition in found.coalitions]
     # With six running, every node except the ends of the cut link is critical.
     found = margin(SEVEN, "abcdef", cut("a", "b"))
     assert (found.more, found.critical) == (1, tuple("cdef"))
 
 
 @pytest.mark.parametrize(
-    ("lines", "wanted", "off"),
+    ("lines", "wanted"),
     [
-        (set(), ("abcdefg",), ""),
-        (cut("abcde", "fg"), ("abcde", "fg"), "fg"),
-        (cut("abc", "defg") | cut("de", "fg"), ("abc", "de", "fg"), "defg"),
+        (set(), ("abcdefg",)),
+        (cut("abcde", "fg"), ("abcde", "fg")),
+        (cut("abc", "defg") | cut("de", "fg"), ("abc", "de", "fg")),
     ],
 )
-def test_nodes_outside_the_largest_connected_group_are_cut_off(
-    lines: set[tuple[str, str]], wanted: tuple[str, ...], off: str
+def test_connected_groups_are_listed_from_the_largest(
+    lines: set[tuple[str, str]], wanted: tuple[str, ...]
 ) -> None:
     found = groups("abcdefg", lines, "abcdefg")
     assert found == tuple(tuple(group) for group in wanted)
-    assert cut_off(found, "abcdefg") == frozenset(off)
-
-
-def test_even_partition_marks_both_sides_as_cut_off() -> None:
-    assert cut_off(groups("abcd", cut("ab", "cd"), "abcd"), "abcd") == frozenset("abcd")

@@ -79,7 +79,7 @@ def test_every_frame_reads_the_market_at_its_own_moment() -> None:
 def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(readings, "LARGE", 1)
     monkeypatch.setattr(readings, "STAGE_NS", -1)
-    app = App(live(), 1_000)
+    app = in_view(App(live(), 1_000), "consensus")
     app.scene()
     until(app.run, 1_500_000)
     scenes = [app.scene() for _ in range(40)]
@@ -114,7 +114,7 @@ def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
 def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
     app = karachi_down()
     assert label(screen(app, 80, 24), "MONEY") == (
-        "✓ safe, but 90.66 million PKR overdue; 13.63 billion PKR waiting"
+        "90.66 million PKR overdue; 13.63 billion PKR waiting"
     )
     assert_totals_match_the_whole_table(app)
     press(app, "f", "2")

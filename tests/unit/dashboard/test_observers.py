@@ -9,13 +9,17 @@ from chainsim.dashboard.model.probe import take_probe
 from scenarios.loader import load
 from tests.unit.dashboard.support import (
     arrive,
+    cause,
     finish,
+    first_line,
     in_view,
     label,
     live,
+    note,
     screen,
     small,
     table_row,
+    tile,
     until,
     unwatched,
 )
@@ -86,14 +90,14 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     until(app.run, 900_000)
     press(app, "v")
     text = screen(app, 80, 24)
-    assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
+    assert tile(text, "quorum") == "1 SPARE; 4 vote, need 3"
     assert table_row(text, "needed") == ["2", "3"]
     assert table_row(text, "joiner")[0] == "observer"
     press(app, "up", "c")
     until(app.run, 950_000)
     text = screen(app, 80, 24)
-    assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
-    assert label(text, "HEALTHY").startswith("since the start: all 4 validators take part")
+    assert tile(text, "quorum") == "1 SPARE; 4 vote, need 3"
+    assert first_line(text).startswith("HEALTHY from the start: All 4 validators take part")
     assert table_row(text, "joiner") == ["observer, down"]
 
 
@@ -102,8 +106,8 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     until(app.run, 3_500_000)
     press(app, "v")
     text = screen(app, 120, 40)
-    assert "needs 3 validators, but the network is split 2 | 2" in text
-    assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["cut off", "cut off"]
+    assert cause(text) == "No quorum: the network is split 2 | 2."
+    assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["split: side of 2"] * 2
 
 
 def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
@@ -112,12 +116,12 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     until(app.run, 19_000_000)
     text = screen(app, 80, 24)
     assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")
-    assert label(text, "QUORUM").startswith("3 of 4 validators take part; 3 needed. One more")
-    assert label(text, "DEGRADED").endswith(": v3 is down. Service goes on.")
+    assert tile(text, "quorum") == "NO SPARE; 3 vote, need 3"
+    assert first_line(text) == "DEGRADED since 16 s: v3 is down."
     assert table_row(text, "votes") == ["2 ✓", "3 ✓"]
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)
-    assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 validators take part")
+    assert tile(screen(app, 80, 24), "quorum") == "NO SPARE; 3 vote, need 3"
 
 
 def test_seeking_shows_the_committee_of_the_target_time() -> None:
@@ -137,7 +141,7 @@ def test_seeking_shows_the_committee_of_the_target_time() -> None:
         assert app.run.model.committee == committee
         assert world.primary().id == primary
         assert label(text, "NOW").startswith(f"{primary} leads view 0")
-        assert label(text, "QUORUM").startswith(f"{members} of {members} validators take part")
+        assert f"; {members} vote, need " in tile(text, "quorum")
 
 
 def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
@@ -146,7 +150,7 @@ def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     until(app.run, 17_000_000)
     text = screen(app, 80, 24)
     assert label(text, "NOW").startswith("v1 leads view 0, but is down.")
-    assert label(text, "QUORUM").startswith("A quorum needs 3 validators, but 0 can vote")
+    assert tile(text, "quorum") == "LOST; 0 vote, need 3"
 
 
 def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
@@ -156,7 +160,7 @@ def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     changes = app.run.model.view_changes
     found = [(change.committee.epoch, change.view, change.primary) for change in changes]
     assert found == [(0, 1, "v1"), (1, 1, "v1")]
-    assert label(screen(app, 120, 40), "NOW").startswith("v1 leads view 1. It took over at 4.")
+    assert note(app, "NOW", (120, 40)).startswith("v1 leads view 1. It took over at 4.")
 
 
 def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:

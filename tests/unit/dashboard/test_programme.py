@@ -10,7 +10,7 @@ import pytest
 import chainsim
 from chainsim.dashboard.app import App
 from scenarios.loader import load, load_text
-from tests.unit.dashboard.support import finish, in_view, live, press, screen, until
+from tests.unit.dashboard.support import box, finish, in_view, live, press, screen, tile, until
 
 pytestmark = pytest.mark.slow
 
@@ -56,7 +56,7 @@ def market(bills: int = 2) -> App:
 
 
 def cells_after(text: str, start: str) -> list[str]:
-    found = re.search(rf"^ {start}  +(.*)$", text, re.MULTILINE)
+    found = re.search(rf"(?:^|│) {start}  +(.*?)(?: │|$)", text, re.MULTILINE)
     assert found, text
     return re.split("  +", found[1])
 
@@ -70,24 +70,24 @@ def is_rounded(cell: str, exact: Decimal) -> bool:
 def test_figures_equal_those_that_show_reads_from_the_saved_run(tmp_path) -> None:
     app = App(live(load("programme")), 1_000)
     until(app.run, 5_000_000)
-    screen(app, 80, 40)  # an earlier frame must leave no stale figures
+    screen(app, 160, 48)  # an earlier frame must leave no stale figures
     digest = finish(app.run).digest
-    text = screen(app, 80, 40)
+    text = screen(app, 160, 48)
     saved = chainsim.run("programme", out=tmp_path)
     assert saved.summary.digest == digest
     shown = saved.chain.programme()
     assert len(shown.tokens) == 5
-    assert is_rounded(re.findall("Programme: [■□]+ (.*) of", text)[0], shown.cap_used.major)
+    assert is_rounded(re.findall("tokens ─+ [■□]+ (.*) of", text)[0], shown.cap_used.major)
     for token in shown.tokens:
-        outstanding, *shares, turnover = cells_after(text, rf"{token.id} +\w+(?:, \w+)?")
+        outstanding, *shares, turnover = cells_after(text, token.id)
         assert shares == [f"{token.cap_percent} %", str(token.holders), f"{token.abroad_percent} %"]
         assert is_rounded(outstanding, token.outstanding.major)
         assert is_rounded(turnover, token.turnover[0].major)
 
 
 def test_each_deal_and_refusal_takes_one_line() -> None:
-    panel = screen(market(), 80, 66).partition("─ Activity")[2].partition("─ The day")[0]
-    assert sorted(" ".join(line.split()[1:]) for line in panel.strip().splitlines()[1:]) == [
+    lines = box(screen(market(), 200, 60), "trades")
+    assert sorted(line.partition(" ")[2] for line in lines) == [
         "ash buys 100 USD B0 at 98.00 from the finance ministry",
         "ash buys 300 USD B1 at 98.00 from the finance ministry",
         "ash transfers 5.00 USD to oak",
@@ -98,7 +98,7 @@ def test_each_deal_and_refusal_takes_one_line() -> None:
 
 
 def test_a_class_counts_each_holder_once_and_adds_no_different_commodities() -> None:
-    text = screen(market(bills=18), 80, 50)
+    text = screen(in_view(market(bills=18), "market"), 80, 50)
     assert cells_after(text, "bill, 18 series") == ["400 USD", "40.00 %", "2", "25.00 %", "99 USD"]
     assert cells_after(text, "commodity, 2 series") == ["mixed units", "20.00 %", "1", "-", "none"]
     assert cells_after(text, "ash") == ["PK", "602", "300", "1 series"]
@@ -111,18 +111,18 @@ def test_market_view_shows_the_holdings_of_the_selected_party() -> None:
 def test_holdings_after_a_fork_are_those_of_the_measured_branch() -> None:
     app = App(live(load("fork-bond")), 1_000)
     finish(app.run)
-    text = screen(app, 200, 60)
+    assert " buys " not in screen(app, 200, 60)
+    text = screen(in_view(app, "market"), 200, 60)
     assert "Programme on branch A" in text
-    assert cells_after(text, "Elm")[:2] == ["1.01m", "1.00m"]
-    assert " buys " not in text
+    assert cells_after(text.partition("Programme on")[2], "Elm")[:2] == ["1.01m", "1.00m"]
 
 
 def test_rewinding_takes_back_tokens_and_deals() -> None:
     app = market()
-    assert "600 USD of 1,000 USD" in screen(app, 80, 24)
+    assert "60 % of cap" in screen(app, 80, 24)
     press(app, *"g0", "enter")
-    text = screen(app, 80, 24)
-    assert cells_after(text, "GOLD  commodity")[0] == "0 oz"
+    text = screen(app, 120, 36)
+    assert cells_after(text, "GOLD")[0] == "0 oz"
     assert " buys " not in text
 
 
@@ -155,5 +155,21 @@ def test_tokens_that_do_not_fit_are_counted_and_a_second_issue_shows_no_refusal(
     for line in ("issue 100 oz GOLD to asia-fund", "crash exchange-b"):
         press(app, ":", *line, "enter")
     until(app.run, 12_000_000)
-    assert "more rows need a taller window" in screen(app, 80, 22)
+    assert re.search(r"tokens ─+ \d more tab ", screen(app, 80, 24))
     assert "is fixed" not in screen(app, 200, 60)
+
+
+@pytest.mark.parametrize(
+    ("at_s", "money", "token"),
+    [
+        (11, "SHORTFALL; WHEAT 40.00 % backed", "WHEAT 40.00 % backed"),
+        (21, "SHORTFALL; WHEAT 7.69 % backed", "WHEAT 7.69 % backed, halted"),
+        (41, "SAFE; WHEAT halted", "WHEAT halted"),
+        (43, "SAFE; nothing overdue", "WHEAT 650 tonnes"),
+    ],
+)
+def test_a_shortfall_and_a_halt_show_in_the_money_tile_and_the_tokens(at_s, money, token) -> None:
+    app = App(live(load("vault-shortfall", ["consensus.signatures=fast"])), 1_000)
+    until(app.run, at_s * 1_000_000)
+    text = screen(app, 80, 24)
+    assert (tile(text, "money"), box(text, "tokens")[0]) == (money, token)

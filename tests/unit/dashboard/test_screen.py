@@ -7,6 +7,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.drawing.screen import BEGIN, END, Screen
 from chainsim.dashboard.drawing.terminal import KeyReader
+from chainsim.dashboard.panels import palette
 from chainsim.dashboard.panels.rows import PLAIN, Painter, cells, row, span, wrapped
 from chainsim.dashboard.playback.pacing import BadSpeed, Pace, parse_speed, show_speed
 
@@ -47,6 +48,20 @@ def test_painter_emits_colour_only_if_enabled() -> None:
     assert "31m" in Painter(color="standard").paint(red, 1)
     assert "31m" not in Painter(color=None).paint(red, 1)
     assert Painter(color=None).paint(row(span("x", "selected")), 1) == "\x1b[7mx\x1b[0m"
+
+
+@pytest.mark.parametrize(("is_light", "background"), [(False, "17;20;27"), (True, "251;251;248")])
+def test_a_terminal_with_many_colours_gets_a_background_in_every_cell(is_light, background) -> None:
+    screen = Screen(Painter(color="truecolor", is_light=is_light))
+    written = screen.update(4, 2, [(0, 0, 2, row(span("x", "ok")))])
+    assert written.count(f"48;2;{background}m    ") == 2
+    assert f"48;2;{background}mx" in written
+
+
+def test_sixteen_colours_leave_the_background_and_the_text_to_the_terminal() -> None:
+    definitions = " ".join(palette.terminal_styles().values()).split()
+    assert {"on", "white", "black"}.isdisjoint(definitions)
+    assert palette.terminal_styles().keys() == palette.painted_styles(palette.LIGHT).keys()
 
 
 def test_ascii_painter_has_a_replacement_for_every_symbol() -> None:

@@ -9,11 +9,13 @@ from tests.unit.dashboard.support import (
     EVENING,
     HOUR_US,
     PAYMENT,
+    box,
     finish,
     in_view,
     label,
     live,
     screen,
+    tile,
     until,
 )
 
@@ -40,15 +42,20 @@ def at(text: str, hour: float) -> App:
 )
 def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> None:
     app = at(TOO_SHORT + PAYMENT.format("23:00", 1), hour)
-    for _ in range(2):
-        shown = screen(app, 200, 60)
-        assert "100.00 EUR" in (line := label(shown, "EARLIER" if state == "late" else "MONEY"))
-        assert state in line
+    shown = screen(in_view(app, "market"), 200, 60)
+    assert "100.00 EUR" in (line := label(shown, "EARLIER" if state == "late" else "MONEY"))
+    assert state in line
+    assert "queued" not in shown or state == "late"
+    for view in ("market", "consensus"):
+        shown = screen(in_view(app, view), 200, 60)
         assert f"1 {state} (100.00 EUR)" in shown
         assert "failed" not in shown
-        assert "queued" not in shown or state == "late"
         assert ("day extended" in shown) == (hour == 17.25)
-        app.press("tab")
+    opening = screen(in_view(app, "overview"), 80, 24)
+    if state == "late":
+        assert "$ 100 EUR settled late" in box(opening, "history")
+    else:
+        assert tile(opening, "money") == f"SAFE; 100 EUR {state}"
     (line,) = app.run.leave().money.totals
     assert line.part(column).value == line.due.value == 100_00
 
@@ -82,6 +89,6 @@ def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
 def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: int) -> None:
     steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5
     shown = screen(at(TOO_SHORT + steps, 17.75), 80, 24)
-    assert shown.count("OVERDUE") == min(count, 15)
-    assert ("5 more overdue (5.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
+    assert shown.count("OVERDUE") == min(count, 12)
+    assert ("8 more overdue (8.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
     assert "▸" in shown

@@ -12,13 +12,16 @@ from scenarios.loader import load, load_text
 from tests.unit.dashboard.frame_audit import Audit
 from tests.unit.dashboard.support import (
     TEXT,
+    box,
     finish,
     first_line,
     in_view,
     label,
     live,
+    note,
     screen,
     table_row,
+    tile,
     until,
 )
 
@@ -58,10 +61,10 @@ def test_table_shows_who_signed_which_version_of_an_equivocating_leader() -> Non
     assert [table_row(text, it) for it in ("for A", "for B")] == [["2 ✓", "3 ✓"], ["1", "1"]]
 
 
-def test_validator_that_has_not_attacked_is_not_called_byzantine() -> None:
+def test_validator_that_has_not_attacked_is_marked_as_such() -> None:
     text = screen(paused("equivocating-primary", 500_000), 80, 24)
     assert label(text, "ATTACK") == "v0 made no attack so far."
-    assert table_row(text, "v0")[0] == "no attack yet"
+    assert table_row(text, "v0")[0] == "Byzantine, no attack yet"
 
 
 def test_forged_vote_and_far_view_of_a_byzantine_validator_change_no_table() -> None:
@@ -100,7 +103,7 @@ def test_view_change_shows_who_wants_which_view_and_who_would_lead(
     height = app.run.model.height
     while app.run.model.height == height:
         app.run.step()
-    assert "waits for a new leader" not in label(screen(app, 80, 24), "NOW")
+    assert "waits for a new leader" not in note(app, "NOW")
 
 
 def test_keys_select_blocks_and_escape_follows_the_run_again() -> None:
@@ -137,12 +140,20 @@ def test_fork_shows_its_branches_and_disputed_balances_at_80_columns() -> None:
     text = screen(app, 80, 24)
     assert fork
     assert fork.differences
-    assert "honest nodes hold two different ledgers" in label(text, "FORKED")
+    assert tile(text, "network") == f"FORKED; at block {fork.height}"
     for branch in fork.branches:
         (holder,) = branch.validators
         assert f"─ branch {branch.name}, up to block {branch.height}: held by {holder}\n" in text
-        assert table_row(text, holder)[:3] == [f"got {branch.name}", branch.name, branch.name]
+        assert table_row(text, holder)[:4] == [
+            f"on branch {branch.name}",
+            f"got {branch.name}",
+            *branch.name * 2,
+        ]
     assert f"\n {fork.differences.balances[0].account} " in text
+    opening = screen(in_view(app, "programme"), 80, 24)
+    assert tile(opening, "money") == "NOT SAFE; 4 balances differ"
+    assert box(opening, "two ledgers")[1:3] == ["elm BILL 1.00m 0", "oak BILL 0 1.00m"]
+    assert "settled" not in note(app, "RESULT", (120, 40))
 
 
 def test_a_block_that_a_dead_leader_has_proposed_waits_for_votes_and_not_for_a_leader() -> None:
@@ -158,6 +169,6 @@ def test_a_block_that_a_dead_leader_has_proposed_waits_for_votes_and_not_for_a_l
     """
     app = App(live(load_text(text)), 1_000)
     until(app.run, 2_300_000)
-    now = label(screen(app, 80, 24), "NOW")
+    now = note(app, "NOW")
     assert "more commit votes" in now
     assert "new leader" not in now

@@ -14,8 +14,8 @@ from tests.unit.dashboard.support import (
     baseline,
     finish,
     in_view,
-    label,
     live,
+    note,
     press,
     screen,
     small,
@@ -50,9 +50,9 @@ def test_parts_of_a_bar_are_as_long_as_their_waits() -> None:
     longest_us = max(bar.length_us for bar in bars)
     width = max(len(line[line.index("v") + 2 : line.index("✓")].strip()) for line in rows)
     for line, bar in zip(rows, bars, strict=True):
-        parts = list(re.finditer(r"([─▒▓])(?:\1| [\d.]+ ms \1)*", line))
+        parts = list(re.finditer(r"([─▃▆])(?:\1| [\d.]+ ms \1)*", line))
         ends = {part[1]: part.end() - parts[0].start() for part in parts}
-        for glyph, wait in zip("─▒▓", bar.waits, strict=True):
+        for glyph, wait in zip("─▃▆", bar.waits, strict=True):
             assert ends.get(glyph, 0) == pytest.approx(wait.until_us * width / longest_us, abs=1.5)
 
 
@@ -72,7 +72,7 @@ def test_versions_keep_their_letters_and_differ_in_colour() -> None:
     styles = {}
     for *_, row in app.frame(80, 24):
         if any(text in ("A", "B") for text, _ in row):
-            styles[row[2][0].strip()] = {style for text, style in row if "▒" in text}
+            styles[row[2][0].strip()] = {style for text, style in row if "▃" in text}
     assert styles["v1"] == styles["v2"] != styles["v3"]
 
 
@@ -88,8 +88,8 @@ def test_many_validators_share_rows_with_the_troubled_ones_first() -> None:
 def test_protocol_that_hides_its_votes_shows_no_quorums() -> None:
     app = at(TEXT.replace("[consensus]", '[consensus]\nprotocol = "raft"'), 3_400_000)
     text = "\n".join(picture(app)[1:])
-    assert "▓" in text
-    assert not re.search("[─▒]|quorum|✗", text)
+    assert "▆" in text
+    assert not re.search("[─▃]|quorum|✗", text)
 
 
 def test_rewinding_draws_the_same_waterfall_again() -> None:
@@ -108,7 +108,7 @@ def test_each_step_changes_the_picture_and_a_block_takes_few_of_them() -> None:
         press(app, ".")
         # Without the durations, which change in any case.
         shapes = (re.sub(r" ?[\d.]+ m?s ?", "", line) for line in picture(app, 120, 40))
-        pictures.append([re.sub(r"([─▒▓ ])\1+", r"\1", line) for line in shapes])
+        pictures.append([re.sub(r"([─▃▆ ])\1+", r"\1", line) for line in shapes])
     assert all(one != other for one, other in pairwise(pictures))
     assert 3 * 6 < len(pictures) <= 3 * 13
     assert finish(app.run).digest == baseline().digest
@@ -122,7 +122,7 @@ def test_step_stops_at_a_fault_while_no_block_is_under_way() -> None:
 
 def test_takeover_that_had_to_wait_for_a_heal_is_not_placed_in_the_partition() -> None:
     text = TEXT.partition("[[faults]]")[0] + SPLIT
-    now = label(screen(at(text, 8_000_000), 120, 40), "NOW")
+    now = note(at(text, 8_000_000), "NOW", (120, 40))
     assert re.search(r"took over at [5-7]\.\d+ s, after the partition fault ended at 5 s\.", now)
 
 
@@ -141,7 +141,12 @@ def test_first_page_of_the_help_has_the_keys_and_the_legend() -> None:
     press(app, "?")
     text = screen(app, 80, 24)
     assert text.index("─ Keys") < text.index(". step") < text.index("─ Legend")
-    for entry in ("░ cut off", "? wants new leader", "▒ wait for prepare quorum", "page 1 of"):
+    for entry in (
+        "/ split or forked",
+        "? wants new leader",
+        "▃ wait for prepare quorum",
+        "page 1 of",
+    ):
         assert entry in text
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import datetime
 import json
+import re
 import tomllib
 from decimal import Decimal
 
@@ -126,7 +127,7 @@ def limit_rows(run) -> list[str]:
 def frame(scenario) -> str:
     app = App(live(scenario), 1_000)
     until(app.run, 20_000_000)
-    return screen(app, 80, 24)
+    return screen(app, 120, 40)
 
 
 @pytest.fixture(scope="module")
@@ -161,7 +162,7 @@ def test_the_report_and_the_dashboard_have_the_same_figures(run):
     [section] = ledger.measures(run.folder, run.scenario).limits
     assert section.rows[0][1:4] == ("abroad", "26 % of 30 %", "40.00 USD")
     text = frame(run.scenario)
-    assert "3  26 % of 30 %" in text
+    assert re.search("3 +26 % of 30 %", text)
     assert "NOTE abroad 26 % of 30 %, 40 USD left;" in text
     assert "ash, NOTE: max 30 % abroad; 40.00 USD fits" in text
 

@@ -25,7 +25,7 @@ from chainsim.testing import cluster
 from chainsim.testing.strategies import schedules
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import finish, live, screen, until
+from tests.unit.dashboard.support import finish, live, note, screen, until, validator_rows
 from tests.unit.protocols.external.support import (
     RESTART,
     SCENARIO,
@@ -213,10 +213,10 @@ def test_dashboard_shows_the_elected_leader_and_no_votes() -> None:
     app = App(live(scenario()), 1_000)
     until(app.run, 1_000_000)
     frame = screen(app, 130, 38)
-    assert "a leads view 1" in frame
-    assert " █ leads ▪ executes" in frame
+    assert validator_rows(frame)["a"][0] == "leads"
     app.press("v")
     assert "this protocol shows no votes" in screen(app, 130, 38)
+    assert note(app, "NOW").startswith("a leads view 1")
 
 
 def test_schedules_of_a_crash_tolerant_command_have_no_byzantine_or_mangle_faults() -> None:

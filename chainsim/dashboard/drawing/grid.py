@@ -1,0 +1,133 @@
+"""The fixed places of the opening view, and the frame around its panels.
+
+Places depend only on the terminal's size and the first number of validators. On a screen below 80
+by 24, the lower boxes go first, and then the charts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.charts import charts
+from chainsim.dashboard.panels.lanes import Columns, validators
+from chainsim.dashboard.panels.rows import Row, row, span, spread
+from chainsim.dashboard.panels.time_axis import time_axis
+
+STANDARD: Final = (80, 24)
+WIDE: Final = (120, 34)
+"""From this size on, tiles have a further line, and blocks and trades are listed."""
+LARGE: Final = (160, 48)
+"""From this size on, the waterfall is shown too."""
+TILE_SHARES: Final = (18, 21, 23, 18)
+"""The widths of the tiles at 80 columns, which fit their longest figures."""
+BOX_ROWS: Final = 6
+"""The least height of the history and the tokens, with their titles."""
+MAX_WATERFALL_ROWS: Final = 10
+CHART_ROWS: Final = range(5, 11)
+"""The heights of both charts together on a screen with rows to spare."""
+
+
+class Band(NamedTuple):
+    """Panels that stand side by side, each with its width."""
+
+    height: int
+    panels: dict[str, int]
+
+
+class Grid(NamedTuple):
+    """The sizes of all parts of the opening view. The tiles are the same in every view."""
+
+    tile_widths: tuple[int, ...]
+    has_asides: bool
+    columns: Columns
+    lane_rows: int
+    chart_rows: int
+    bands: list[Band]
+
+    @property
+    def has_waterfall(self) -> bool:
+        return any("votes" in band.panels for band in self.bands)
+
+
+def grid_of(width: int, height: int, nodes: int) -> Grid:
+    """The grid for a terminal, and for a run that begins with this many ``nodes``."""
+    is_wide = width >= WIDE[0] and height >= WIDE[1]
+    inner = width - 2
+    # The top line, the tiles, the cause, the validators' title, the axis and the keys are fixed.
+    free = height - 9 - is_wide
+    lower = 0 if height < STANDARD[1] else 2 * BOX_ROWS + 2 if is_wide else BOX_ROWS
+    waterfall = 0
+    if width >= LARGE[0] and height >= LARGE[1]:
+        waterfall = min(nodes + 2, MAX_WATERFALL_ROWS)
+    free -= lower + waterfall
+    lane_rows = min(nodes, free - 2 if free > BOX_ROWS else free)
+    spare = free - lane_rows
+    chart_rows = spare if spare > 1 else 0
+    if lower:
+        chart_rows = min(spare, max(CHART_ROWS.start, spare // 2), CHART_ROWS[-1])
+        lower += spare - chart_rows
+    else:
+        lane_rows = free - chart_rows
+    bands = _bands(inner, lower, waterfall, is_wide=is_wide) if lower else []
+    name = 26 if is_wide else 24 if width >= STANDARD[0] else width // 4
+    state, block = (25, 7) if is_wide else (19 if width >= 60 else 17, 0)
+    columns = Columns(name, state, block, inner - 1 - name - state - block)
+    return Grid(_tile_widths(width), is_wide, columns, lane_rows, chart_rows, bands)
+
+
+def _tile_widths(width: int) -> tuple[int, ...]:
+    if width < STANDARD[0]:
+        return (width,)
+    extra = (width - STANDARD[0]) // 4
+    first = [width // 4] * 3 if width >= WIDE[0] else [each + extra for each in TILE_SHARES[:3]]
+    return (*first, width - sum(first))
+
+
+def _bands(inner: int, rows: int, waterfall: int, *, is_wide: bool) -> list[Band]:
+    if inner + 2 < STANDARD[0]:
+        return [Band(rows, {"history": inner})]
+    right = inner // 2 if inner + 2 >= WIDE[0] else (inner + 2) * 2 // 5
+    left = inner - 1 - right
+    if rows < 2 * BOX_ROWS + 2:
+        return [Band(rows, {"history": left, "tokens": right})]
+    bands = [Band(rows - rows // 2, {"history": left, "tokens": right})]
+    if waterfall:
+        bands.append(Band(waterfall, {"votes": inner}))
+    return [
+        *bands,
+        Band(rows // 2, {"blocks": left, "deals": right} if is_wide else {"deals": inner}),
+    ]
+
+
+def opening_view(
+    scene: Scene, grid: Grid, height: int, draw: Callable[[str, int, int], list[Row]]
+) -> list[Row]:
+    """Draws the view below the cause in ``height`` rows. If messages leave fewer than the grid has,
+    the last panels are shorter. ``draw`` gives the rows of a panel for a width and a height."""
+    inner = grid.columns.labels + grid.columns.lane + 1
+    axis = time_axis(scene, grid.columns.lane)
+    title, *lanes, ticks = validators(scene, axis, grid.columns, grid.lane_rows)
+    rows = [_framed("╭╮", title, inner), *(_framed("││", lane, inner) for lane in lanes)]
+    rows.append(_framed("├┤", ticks, inner))
+    if grid.chart_rows:
+        lines = charts(scene, axis, grid.columns, grid.chart_rows)
+        rows += [_framed("││", line, inner) for line in lines]
+    for band in grid.bands:
+        wanted = min(band.height, height - len(rows))
+        if wanted < 2:  # a title alone says nothing
+            break
+        (first, width), *others = band.panels.items()
+        lines = [spread(line, (), width) for line in draw(first, width, wanted)]
+        for name, width in others:
+            for number, line in enumerate(draw(name, width, wanted)):
+                lines[number] += row(span("│" if number else "┬", "rule"), *line)
+        rows += [
+            _framed("││" if number else "├┤", line, inner) for number, line in enumerate(lines)
+        ]
+    return rows[:height] + [_framed("││", (), inner)] * (height - len(rows))
+
+
+def _framed(edges: str, line: Row, width: int) -> Row:
+    return (edges[0], "rule"), *spread(line, (), width), (edges[1], "rule")

@@ -1,0 +1,95 @@
+"""The states of each validator over time. Its lane, its row and the network's health follow from
+these stretches, and so can't contradict each other."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
+from chainsim.dashboard.model.probe import Probe
+from chainsim.report.wording.network.faults import EVENTS
+from chainsim.report.wording.summary.lanes import ABSENCES
+from chainsim.results.history.run_history import History
+from chainsim.results.values.fork import Fork
+from chainsim.results.values.service.voters import Voters
+from chainsim.results.values.spans import NEVER_US
+from chainsim.trace.inability import Inability
+from consensus.types import NodeId
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+
+ABSENT_STATES: Final = {
+    Inability.ALONE: LaneState.WAITS_ALONE,
+    Inability.CATCHING_UP: LaneState.CATCHES_UP,
+    Inability.FLAPPING: LaneState.UNLINKED,
+    Inability.CUT_OFF: LaneState.UNLINKED,
+    Inability.SPLIT: LaneState.UNLINKED,
+    Inability.FEW_LINKS: LaneState.UNLINKED,
+    Inability.SILENT: LaneState.CHEATS,
+    Inability.PAUSED: LaneState.FROZEN,
+    Inability.DOWN: LaneState.DOWN,
+}
+"""The absences that a lane doesn't show as ``CANNOT_VOTE``."""
+
+NodeStretch = tuple[NodeId, Stretch]
+
+
+def stretches_of(
+    log: LaneLog, voters: Voters, probe: Probe, faults: Sequence[Fault], fork: Fork | None
+) -> dict[NodeId, list[Stretch]]:
+    """The stretches of all nodes, and of members that run no node. They may overlap."""
+    stretches = {node.id: list(log.conditions(node.id)) for node in probe.nodes}
+    # Of two stretches with the same state, the later one in the list gives the name.
+    further = [*_under_faults(log.history, probe, faults), *_absences(voters)]
+    further += _outside(voters, list(stretches))
+    if fork:
+        for place, branch in enumerate(fork.branches):
+            mark = Mark(LaneState.BRANCH, side=place)
+            for node in branch.validators:
+                further.append((node, Stretch(log.reached_us(node, fork.height), NEVER_US, mark)))
+    for node, stretch in further:
+        stretches.setdefault(node, []).append(stretch)
+    return stretches
+
+
+def _absences(voters: Voters) -> Iterator[NodeStretch]:
+    """Yields the times in which members took no part."""
+    for absence in voters.absences:
+        # The wait for the first boot is no failure. ``LaneLog`` has a crash at the very start.
+        if absence.why is Inability.DOWN and not absence.from_us and absence.until_us:
+            continue
+        mark = Mark(ABSENT_STATES.get(absence.why, LaneState.CANNOT_VOTE), absence.why)
+        yield absence.node, Stretch(absence.from_us, absence.until_us or NEVER_US, mark)
+
+
+def _outside(voters: Voters, nodes: Sequence[NodeId]) -> Iterator[NodeStretch]:
+    """Yields the times in which nodes were not in the validator set."""
+    former: set[NodeId] = set()
+    ends_us = [*(each.from_us for each in voters.sets[1:]), NEVER_US]
+    for validators, until_us in zip(voters.sets, ends_us, strict=True):
+        for node in nodes:
+            if node not in validators.members:
+                state = LaneState.REMOVED if node in former else LaneState.OBSERVES
+                yield node, Stretch(validators.from_us, until_us, Mark(state))
+        former.update(validators.members)
+
+
+def _under_faults(history: History, probe: Probe, faults: Sequence[Fault]) -> Iterator[NodeStretch]:
+    """Yields the times of the faults that leave a validator running and connected."""
+    nodes = {node.id: node for node in probe.nodes}
+    for line in history.faults:
+        fault, state = faults[line.index], LaneState.IMPAIRED
+        if isinstance(fault, ByzantineFault):
+            state = LaneState.CHEATS
+        elif set(line.nodes).issuperset(history.committee.ids):
+            state = LaneState.ALL_IMPAIRED
+        mark = Mark(state, fault=line.index)
+        for node in filter(nodes.__contains__, line.nodes):
+            if line.kind == "diverge" and nodes[node].diverged:
+                yield node, Stretch(line.from_us, NEVER_US, mark)
+            elif line.kind not in (*ABSENCES, *EVENTS):
+                # Most faults stay at the old site when their node moves to the standby.
+                follows = fault.hits_both_sites or state is LaneState.CHEATS
+                for from_us, until_us in history.at_site(line, node, hits_both=follows):
+                    yield node, Stretch(from_us, until_us, mark)

@@ -1,0 +1,196 @@
+"""The facts of the four tiles as values: the network's health, its quorum, its money and its speed.
+
+``sentences/`` and ``panels/tiles.py`` only put them into words.
+"""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from chainsim.chain.browse.programme import Token
+from chainsim.dashboard.model.probe import CUT
+from chainsim.dashboard.model.scene import Scene
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.spans import NEVER_US
+
+RECENT_US: Final = 2_000_000
+"""The time over which the speed is judged."""
+
+
+class Health(Enum):
+    """The verdict on the present. A degraded network serves, but not all is well with it."""
+
+    STARTING = auto()
+    """The validators are booting."""
+    HEALTHY = auto()
+    """No outage is under way, and every validator takes part. Parties don't count."""
+    DEGRADED = auto()
+    """A validator is not well, links are cut, the ledger is overloaded, or a rule was violated.
+    The time is that of the oldest present cause."""
+    STOPPED = auto()
+    """There is no quorum, no validator to lead it, or another outage is under way."""
+    FORKED = auto()
+    """Honest nodes hold different ledgers."""
+
+
+class Flow(Enum):
+    """The fate of recent requests."""
+
+    FLOWING = auto()
+    IDLE = auto()
+    WAITING = auto()
+    """A request has waited throughout the recent time, and none became final."""
+    OVERLOADED = auto()
+    STALLED = auto()
+    """A request waits in an outage, or has outlasted the request time-out without any block."""
+    ENDED = auto()
+
+
+class Network(NamedTuple):
+    """The network's health, and when that began."""
+
+    health: Health
+    since_us: int
+
+
+class Quorum(NamedTuple):
+    """The votes that can be relied on, and those that a block needs."""
+
+    voting: int
+    needed: int
+    spare: int
+    """The number of further failures that leave a working quorum; negative if there is none."""
+    has_unreliable: bool
+    """Whether Byzantine or diverged validators vote too, which ``voting`` leaves out."""
+    lacks_leader: bool
+    """Whether no validator that may lead is able to, as when the only one hears nothing."""
+
+
+class Safety(NamedTuple):
+    """The findings that put money in doubt."""
+
+    is_safe: bool
+    """False after a fork, if the books are wrong, or if a rule of safety or money was violated."""
+    short: list[Token]
+    """The tokens whose vault has reported less than they need."""
+    halted: list[Token]
+
+
+class Speed(NamedTuple):
+    """The pace at which requests become final."""
+
+    flow: Flow
+    wait_us: int
+    """The longest recent wait for finality, including that of open requests."""
+    dry_us: int
+    """The time for which requests have waited without any becoming final."""
+
+
+def network_of(scene: Scene) -> Network:
+    """Judges the present. A degraded network has the time of its oldest present cause."""
+    if scene.fork:
+        return Network(Health.FORKED, scene.fork.at_us)
+    if not scene.service.periods:
+        return Network(Health.STARTING, 0)
+    if scene.outages and not scene.outages[-1].is_over:
+        return Network(Health.STOPPED, scene.outages[-1].from_us)
+    if scene.margin.halted and not scene.margin.needs_byzantine:  # no time has passed yet
+        return Network(Health.STOPPED, scene.now_us)
+    causes_us = [trouble.from_us for trouble in scene.troubles.values()]
+    causes_us += [check.at_us for check in scene.properties if check.is_unsafe]
+    if scene.service.periods[-1].state != "serving":
+        causes_us.append(scene.service.periods[-1].from_us)
+    if scene.view_change:
+        causes_us += [change.started_us for change in scene.model.view_changes[-1:]]
+    if not causes_us and has_cut_links(scene):
+        active = (line for line in scene.model.history.faults if line.until_us is None)
+        causes_us.append(max((line.from_us for line in active), default=scene.now_us))
+    if causes_us:
+        return Network(Health.DEGRADED, min(causes_us))
+    return Network(Health.HEALTHY, _recovered_us(scene))
+
+
+def has_cut_links(scene: Scene) -> bool:
+    """Whether a link between two members is cut."""
+    members = [place for place, node in enumerate(scene.probe.nodes) if node.id in scene.committee]
+    return any(scene.probe.links[one][other] == CUT for one in members for other in members)
+
+
+def _recovered_us(scene: Scene) -> int:
+    """When the last trouble of a healthy network ended."""
+    ends_us = [period.until_us for period in scene.service.periods if period.state != "serving"]
+    sets = scene.voters.sets
+    for validators, successor in zip(sets, (*sets[1:], None), strict=True):
+        # A trouble counts only while its validator is a member.
+        left_us = successor.from_us if successor else NEVER_US
+        for node in validators.members:
+            for from_us, until_us, mark in scene.stretches.get(node, ()):
+                if mark.is_trouble and from_us < left_us:
+                    ends_us.append(min(until_us, left_us))
+    return min(max(ends_us, default=0), scene.now_us)
+
+
+def quorum_of(scene: Scene) -> Quorum:
+    """Counts the votes. Under PBFT, a validator that asks for a new leader alone votes again only
+    after the next view change. So fewer failures may pause the network than would halt it."""
+    margin, alone = scene.margin, len(scene.alone)
+    has_unreliable = any(
+        (node.byzantine or node.diverged) and node.id not in scene.absent for node in scene.voting
+    )
+    voting, spare = len(margin.taking_part) - alone, max(0, margin.more - alone - 1)
+    if margin.lacks_leader:
+        voting = len(set(scene.committee.ids).difference(scene.absent))
+    elif margin.halted:
+        voting = margin.quorum - margin.short
+    states = [period.state for period in scene.service.periods[-1:]]
+    lacks_leader = margin.lacks_leader or "no-leader" in states
+    if margin.halted or lacks_leader or voting < margin.quorum:
+        spare = -1
+    if margin.halted:  # the margin then counts all votes, unless those would make a quorum
+        has_unreliable = margin.needs_byzantine and not lacks_leader
+    return Quorum(voting, margin.quorum, spare, has_unreliable, lacks_leader)
+
+
+def safety_of(scene: Scene) -> Safety:
+    """Reads the books, the checks and the vaults' statements."""
+    books = scene.model.money
+    is_broken = books.unequal() or books.half_settled or books.overdrawn
+    is_violated = any(check.is_unsafe for check in scene.properties)
+    tokens = scene.register.programme.tokens if scene.info.has_series else ()
+    return Safety(
+        is_safe=not (scene.fork or is_broken or is_violated),
+        short=[token for token in tokens if backed_ppm(token) is not None],
+        halted=[token for token in tokens if token.is_halted],
+    )
+
+
+def backed_ppm(token: Token) -> int | None:
+    """The backed share of a token whose vault has reported a shortfall; None for any other."""
+    if token.refused_backing:
+        return token.refused_backing.backed_ppm
+    return token.backing.backed_ppm if token.backing and token.backing.is_short else None
+
+
+def speed_of(scene: Scene) -> Speed:
+    """Judges the requests that are open, or have become final recently."""
+    now_us, lanes = scene.now_us, scene.lanes
+    state = scene.service.periods[-1].state if scene.service.periods else "serving"
+    (wait_us,) = lanes.waits_us([now_us - RECENT_US, now_us + 1])
+    last_block_us = scene.model.blocks[-1].at_us if scene.model.blocks else 0
+    # A leader may wait for the block interval before it proposes.
+    settings = scene.scenario.consensus
+    limit_us = settings.request_timeout + settings.block_interval
+    is_overdue = now_us - max(lanes.oldest_open_us, last_block_us) > limit_us
+    dry_us = max(0, now_us - max(lanes.oldest_open_us, lanes.last_final_us))
+    if scene.mode == "OVER":
+        flow = Flow.ENDED
+    elif is_overdue or (state in OUTAGE_STATES and lanes.oldest_open_us <= now_us):
+        flow = Flow.STALLED
+    elif state == "saturated":
+        flow = Flow.OVERLOADED
+    elif dry_us >= RECENT_US:
+        flow = Flow.WAITING
+    else:
+        flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE
+    return Speed(flow, wait_us, dry_us)

@@ -1,0 +1,79 @@
+"""The charts below the lanes: the requests that became final, and the wait for finality."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import groupby, pairwise
+from math import ceil
+from typing import Final
+
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.lanes import UNABLE, Columns, band
+from chainsim.dashboard.panels.palette import SHADES
+from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, span
+from chainsim.dashboard.panels.time_axis import TimeAxis
+from chainsim.support.text.quantities import long_duration, per_second
+from scenarios.values.units import HOUR_US
+
+BARS: Final = " ▁▂▃▄▅▆▇█"
+MIN_WAIT_SCALE_US: Final = 5_000_000
+"""The shortest wait that fills the chart, so that ordinary waits don't look like an outage."""
+
+
+def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
+    """Draws both charts in ``height`` rows. Outages are bands at the foot of the first, and the
+    second includes the wait of open requests."""
+    finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
+    rate = per_second(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
+    flow = _bars(finals, height - height // 2, "flow", 1)
+    _mark_outages(scene, axis, finals, flow[-1])
+    heat = _bars(waits_us, height // 2, "heat", MIN_WAIT_SCALE_US)
+    rows = []
+    for titles, peak, bars in (
+        (("final requests", "final"), rate, flow),
+        (("wait for finality", "wait"), long_duration(max(waits_us)), heat),
+    ):
+        label = row(
+            cells(f"   {fitting(titles, columns.name - 4)}", columns.name),
+            span("peak ", "dim"),
+            cells(peak, columns.labels - columns.name - len("peak ")),
+        )
+        for line in bars:
+            joined = ((glyph * len(list(same)), style) for (glyph, style), same in groupby(line))
+            rows.append(row(*label, " " * (columns.lane - axis.columns), *joined))
+            label = row(" " * columns.labels)
+    return rows
+
+
+def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> list[list[Span]]:
+    """The rows of a bar chart from the top down. Any value above zero has a bar."""
+    steps, top = len(BARS) - 1, max(min_top, *values)
+    lengths = [ceil(value * steps * height / top) for value in values]
+    rows = []
+    for level in reversed(range(height)):
+        line = []
+        for length in lengths:
+            part = min(steps, max(0, length - level * steps))
+            shade = (level * steps + part) * SHADES // (steps * height)
+            line.append((BARS[part], f"{gradient}.{shade}" if part else ""))
+        rows.append(line)
+    return rows
+
+
+def _mark_outages(scene: Scene, axis: TimeAxis, finals: list[int], line: list[Span]) -> None:
+    """Puts each outage's band into a row of cells. Only a present one is solid."""
+    columns = list(enumerate(pairwise(axis.edges_us)))
+    for outage in scene.outages:
+        if outage.until_us <= axis.edges_us[0]:
+            continue
+        until_us = outage.until_us if outage.is_over else axis.edges_us[-1]
+        own = [
+            place for place, (start, end) in columns if start < until_us and outage.from_us < end
+        ]
+        # A cell at either end may also have results, whose bar must not lose its foot.
+        own = [place for place in own if not finals[place]] or own
+        if own:
+            names = f"stopped {long_duration(outage.length_us)}", "stopped", "stop"
+            styles = ("fail.word", "fail.fill") if outage.is_over else ("fail.pill", "solid")
+            spans = band(UNABLE[0], names, own[-1] + 1 - own[0], *styles)
+            line[own[0] : own[-1] + 1] = [(char, style) for text, style in spans for char in text]

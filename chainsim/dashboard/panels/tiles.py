@@ -1,0 +1,194 @@
+"""The four tiles and the cause, which stand at the top of every view."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.dashboard.model import vitals
+from chainsim.dashboard.model.market.standing import State
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.model.vitals import Flow, Health
+from chainsim.dashboard.panels.lanes import LOOKS
+from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
+from chainsim.dashboard.sentences.health import causes
+from chainsim.dashboard.sentences.situation import names_of, time_words, waited
+from chainsim.dashboard.sentences.wording import short_amount
+from chainsim.results.values.window import may_hide_stop
+from chainsim.support.text.quantities import long_duration, plural, ppm_percent
+
+TITLES: Final = ("network", "quorum", "money", "speed")
+HUES: Final = {
+    Health.STARTING: "",
+    Health.HEALTHY: "ok",
+    Health.DEGRADED: "warn",
+    Health.STOPPED: "fail",
+    Health.FORKED: "fail",
+    Flow.FLOWING: "ok",
+    Flow.IDLE: "",
+    Flow.WAITING: "warn",
+    Flow.OVERLOADED: "warn",
+    Flow.STALLED: "fail",
+    Flow.ENDED: "",
+}
+HARMS: Final[dict[State, tuple[str, str]]] = {
+    "overdue": ("overdue", "bad"),
+    "held": ("waiting", "warn"),
+    "failed": ("failed", "warn"),
+}
+"""The words and the style of the settlements that the money tile reports, the most urgent first."""
+
+
+class Tile(NamedTuple):
+    """A tile's word, and the wordings of its figure, from the longest to the shortest."""
+
+    word: str
+    hue: str
+    figures: Sequence[str]
+    aside: str
+    """A further fact for large screens."""
+    figure_style: str = ""
+    pips: Row = ()
+
+    @property
+    def badge(self) -> Row:
+        """The word, as a solid label if it needs attention."""
+        if self.hue in ("warn", "fail"):
+            return row(span(f" {self.word} ", f"{self.hue}.pill"))
+        return row(span(self.word, "ok.bold" if self.hue else "dim"))
+
+
+def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]:
+    """Draws the tiles side by side. Given only one width, each tile is a line of that width."""
+    contents = _network(scene), _quorum(scene), _money(scene), _speed(scene)
+    if len(widths) == 1:
+        return [_line(*each, widths[0]) for each in zip(TITLES, contents, strict=True)]
+    boxes = [_box(*each, has_asides) for each in zip(TITLES, contents, widths, strict=True)]
+    return [sum(parts, ()) for parts in zip(*boxes, strict=True)]
+
+
+def cause(scene: Scene, width: int) -> Row:
+    """Draws the longest wording of the cause that fits."""
+    hue = HUES[vitals.network_of(scene).health]
+    style = f"{hue}.bold" if hue in ("warn", "fail") else ""
+    return row("  ", span(fitting(causes(scene), width - 2), style))
+
+
+def _box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:
+    border, inner = f"{tile.hue}.rule" if tile.hue else "rule", width - 3
+    has_pips = has_aside and 2 * len(tile.pips) <= inner - len(" NO LEADER  ")
+    pips = [part for pip in tile.pips for part in (pip, span(" "))] if has_pips else []
+    lines = [
+        spread(tile.badge, row(*pips), inner),
+        spread(row(span(fitting(tile.figures, inner), tile.figure_style)), (), inner),
+    ]
+    if has_aside:
+        lines.append(spread(row(span(tile.aside, "dim")), (), inner))
+    top = rule(row(span(f" {title} ", "title")), (), width - 2, border)
+    return [
+        row(span("╭", border), *top, span("╮", border)),
+        *(row(span("│ ", border), *line, span("│", border)) for line in lines),
+        row(span(f"╰{'─' * (width - 2)}╯", border)),
+    ]
+
+
+def _line(title: str, tile: Tile, width: int) -> Row:
+    head = row(span(f"  {title:<8}", "dim"), *spread(tile.badge, (), len(" OVERLOADED  ")))
+    space = width - len("  network  OVERLOADED  ")
+    figure = fitting(tile.figures, space)
+    aside = fitting((f"  {tile.aside}", ""), space - len(figure))
+    return row(*head, span(figure, tile.figure_style), span(aside, "dim"))
+
+
+def _network(scene: Scene) -> Tile:
+    health, since_us = vitals.network_of(scene)
+    time = time_words(scene, since_us)
+    figures = [f"at block {scene.fork.height:,}"] if scene.fork else [f"since {time}", time]
+    if not since_us:
+        figures = ["from the start"]
+    uptime = ""
+    for figure in scene.figures["service"]:
+        if figure.name == "uptime_ppm":
+            uptime = f"uptime {'at most ' if may_hide_stop(scene.faults) else ''}{figure}"
+    return Tile(health.name, HUES[health], figures, uptime)
+
+
+def _quorum(scene: Scene) -> Tile:
+    quorum, margin = vitals.quorum_of(scene), scene.margin
+    kind = "vote"
+    if quorum.has_unreliable:
+        kind = "honest" if any(node.byzantine for node in scene.voting) else "sound"
+    figures = [f"{quorum.voting} {kind}, need {quorum.needed}", f"{quorum.voting} of {margin.n}"]
+    word, hue = (f"{quorum.spare} SPARE", "ok") if quorum.spare > 0 else ("NO SPARE", "warn")
+    aside = f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
+    if margin.more == 1:
+        aside = "1 more failure halts it"
+        if not margin.anyone:
+            aside = f"it needs {names_of(scene, margin.critical)}"
+    if quorum.spare < 0:
+        word, hue, aside = "LOST", "fail", "a new leader restores it"
+    if margin.halted:
+        aside = "relies on faulty votes" if margin.needs_byzantine else f"{margin.short} missing"
+    if quorum.lacks_leader:
+        word, hue = "NO LEADER", "fail"
+        aside = f"only {names_of(scene, scene.committee.leaders)} may lead"
+    elif margin.sides and len(margin.sides[0]) >= margin.quorum:
+        figures, aside = ["too few links"], f"{len(margin.sides[0])} run, need {margin.quorum}"
+    return Tile(word, hue, figures, aside, pips=tuple(_pips(scene)))
+
+
+def _pips(scene: Scene) -> Iterator[tuple[str, str]]:
+    """Yields a dot for each member, or the glyph of its trouble."""
+    for node in scene.committee.ids:
+        trouble = scene.troubles.get(node)
+        yield LOOKS[trouble.mark.state] if trouble else ("●", "ok")
+
+
+def _money(scene: Scene) -> Tile:
+    safety = vitals.safety_of(scene)
+    broken = sum(check.is_unsafe for check in scene.properties)
+    holding = sum(not (check.breaches or check.unjudged) for check in scene.properties)
+    aside = f"{plural(broken, 'check')} violated" if broken else f"{holding} checks hold"
+    if not safety.is_safe:
+        figure = aside if broken else "the books are wrong"
+        if scene.fork:
+            count = len(scene.fork.differences.balances) if scene.fork.differences else 0
+            figure = f"{count:,} balances differ" if count > 1 else "the ledger forked"
+        return Tile("NOT SAFE", "fail", [figure], aside)
+    if safety.short:
+        token = safety.short[0]
+        backed = f"{ppm_percent(vitals.backed_ppm(token) or 0)} backed"
+        return Tile("SHORTFALL", "warn", [f"{token.id} {backed}", backed], aside, "warn")
+    figures, style = _harm(scene)
+    if safety.halted and not style:
+        halted = ", ".join(token.id for token in safety.halted)
+        figures, style = [f"{halted} halted", f"{len(safety.halted)} series halted"], "warn"
+    return Tile("SAFE", "ok", figures, aside, style)
+
+
+def _harm(scene: Scene) -> tuple[list[str], str]:
+    """The wordings and the style of the most urgent harm to settlements."""
+    if not scene.info.has_assets:
+        return ["no assets"], ""
+    market, harms = scene.market, HARMS
+    if scene.mode == "OVER" and market.held:  # nothing can settle any more
+        harms = {"failed": HARMS["failed"], "open": ("left open", "warn")}
+    for state, (label, style) in harms.items():
+        sums = {asset: part for asset, part in market.standing[state].items() if part}
+        if sums:
+            count = sum(part.count for part in sums.values())
+            figures = [f"{plural(count, 'deal')} {label}"]
+            if not any(part.unknown for part in sums.values()):
+                units = scene.model.subjects.units
+                amounts = (short_amount(part.value, asset, units) for asset, part in sums.items())
+                figures.insert(0, f"{' + '.join(amounts)} {label}")
+            return figures, style
+    return ["nothing overdue"], ""
+
+
+def _speed(scene: Scene) -> Tile:
+    speed, blocks = vitals.speed_of(scene), scene.model.blocks
+    wait = long_duration(speed.wait_us)
+    figures = [f"wait {wait}", wait] if speed.wait_us else ["no request waits", "no request"]
+    aside = f"last block {waited(scene, blocks[-1].at_us)} ago" if blocks else "no block yet"
+    return Tile(speed.flow.name, HUES[speed.flow], figures, aside)

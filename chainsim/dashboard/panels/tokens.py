@@ -1,0 +1,154 @@
+"""The tokens of the opening view or, after a fork, the balances in dispute."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from rich.cells import cell_len
+
+from chainsim.chain.browse.programme import Token
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.model.vitals import backed_ppm
+from chainsim.dashboard.panels.lanes import SIDE_HUES
+from chainsim.dashboard.panels.palette import SHADES
+from chainsim.dashboard.panels.programme import figures_of, licences, limits
+from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
+from chainsim.dashboard.sentences.situation import names_of
+from chainsim.dashboard.sentences.wording import short_amount, short_number
+from chainsim.results.values.fork import DisputedBalance, Fork
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.quantities import percent, ppm_percent
+
+WIDE: Final = 56
+"""The width from which the table has headings and all its columns."""
+METER_CELLS: Final = 10
+
+
+def tokens(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the title and the rows. The title counts the tokens or balances that have no room."""
+    title, note, extras = span(" tokens ", "title"), row(), []
+    units = scene.model.subjects.units
+    if scene.fork:
+        title, rows = span(" two ledgers ", "bad"), list(_dispute(scene, scene.fork, width))
+        if scene.fork.ledgers != 2:
+            title = span(" forked ledger ", "bad")
+    elif scene.info.has_series and scene.register.groups:
+        note, rows = _cap(scene, width), _table(scene, width)
+        extras = limits(scene, width) + (licences(scene, width) if width >= WIDE else [])
+    else:
+        issued = scene.model.money.issued.items()
+        table = [
+            [(asset, "lead"), span(short_amount(minor, asset, units))] for asset, minor in issued
+        ]
+        rows = list(_aligned(table, width)) or [row(span(" none is issued", "dim"))]
+    if len(rows) >= height:
+        note = row(f" {len(rows) - height + 1:,} more ", span("tab ", "key"))
+    elif len(rows) + len(extras) < height:
+        rows += extras
+    return [rule(row(title), note, width), *rows]
+
+
+def _cap(scene: Scene, width: int) -> Row:
+    cap, used = scene.register.programme.cap, scene.register.programme.cap_used
+    if not (cap and used):
+        return row(span(" no cap ", "dim"))
+    if width < WIDE:
+        return row(f" {percent(used.minor, cap.minor)}", span(" of cap ", "dim"))
+    units = scene.model.subjects.units
+    full = min(METER_CELLS, used.minor * METER_CELLS // max(1, cap.minor))
+    return row(
+        " ",
+        *(span("■", f"meter.{cell * SHADES // METER_CELLS}") for cell in range(full)),
+        span("□" * (METER_CELLS - full), "empty"),
+        f" {short_number(used.minor, used.asset, units)}",
+        span(f" of {short_amount(cap.minor, cap.asset, units)} ", "dim"),
+    )
+
+
+def _table(scene: Scene, width: int) -> list[Row]:
+    """A row for each token or class. Those in trouble come first, so that they stay in sight."""
+    table = []
+    groups = scene.register.groups
+    for name in sorted(groups, key=lambda name: not _trouble(groups[name])):
+        _, outstanding, share, *others = figures_of(scene, name, groups[name])
+        line = [span(name, "lead"), span(outstanding)]
+        if scene.register.programme.cap:
+            line.append(span(share, "dim"))
+        if width >= WIDE:
+            line += map(span, others)
+        if trouble := _trouble(groups[name]):
+            words = f"{outstanding}, {trouble}" if width >= WIDE else trouble
+            line = [span(name, "warn.bold"), span(words, "warn")]
+        table.append(line)
+    if width >= WIDE:
+        headings = ["", "outstanding", "of cap", "holders", "abroad", "turnover"]
+        if not scene.register.programme.cap:
+            headings.remove("of cap")
+        table.insert(0, [span(heading, "head") for heading in headings])
+        # The last columns give way to the names.
+        while len(table[0]) > 2 and sum(_widths(table)) + 2 * len(table[0]) > width:
+            table = [line[: len(table[0]) - 1] for line in table]
+    return list(_aligned(table, width))
+
+
+def _trouble(group: Sequence[Token]) -> str:
+    """Says whether a token of a row is short of stock or halted; else empty."""
+    shares_ppm = [ppm for ppm in map(backed_ppm, group) if ppm is not None]
+    states = [f"{ppm_percent(min(shares_ppm))} backed"] if shares_ppm else []
+    if halted := sum(token.is_halted for token in group):
+        states.append(f"{halted} halted" if group[1:] else "halted")
+    return ", ".join(states)
+
+
+def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
+    """Yields the balances that differ between the branches, or else who holds each branch."""
+    differences = fork.differences
+    hues = {each.name: SIDE_HUES[place % 2] for place, each in enumerate(fork.branches)}
+    if differences and differences.balances:
+        prefix = "branch " if width >= 16 * len(differences.branches) else ""
+        table = [[span(""), *(span(prefix + name, hues[name]) for name in differences.branches)]]
+        for balance in differences.balances:
+            part = "" if balance.partition == "free" else f" {balance.partition}"
+            name = f"{balance.owner or balance.account} {balance.asset}{part}"
+            table.append([span(name), *map(span, _amounts(balance, differences.units))])
+        yield from _aligned(table, width)
+        return
+    for branch in fork.branches:
+        holders = names_of(scene, branch.validators) or "abandoned"
+        yield row(span(f" branch {branch.name}  ", hues[branch.name]), holders)
+    finding = "The blocks don't show which balances differ."
+    if differences:
+        finding = f"No balance differs as of block {differences.height:,}."
+    yield from (row(span(f" {line}", "dim")) for line in wrapped(finding, width - 2, 2))
+
+
+def _amounts(balance: DisputedBalance, units: Units) -> list[str]:
+    """A balance on each branch. If rounding would hide a difference, the later branches have their
+    difference from the first."""
+    texts = [short_number(minor, balance.asset, units) for minor in balance.amounts]
+    if len(set(texts)) < len(set(balance.amounts)):
+        changes = (minor - balance.amounts[0] for minor in balance.amounts[1:])
+        texts[1:] = (
+            "+" * (each >= 0) + short_number(each, balance.asset, units) for each in changes
+        )
+    return texts
+
+
+def _widths(table: Sequence[Sequence[Span]]) -> list[int]:
+    """The widths of a table's columns. A row with fewer cells has no part in them."""
+    count = max(map(len, table), default=0)
+    whole = [line for line in table if len(line) == count]
+    return [max(cell_len(line[column][0]) for line in whole) for column in range(count)]
+
+
+def _aligned(table: Sequence[Sequence[Span]], width: int) -> Iterator[Row]:
+    """Yields a table's rows, with the first column at the left edge and the others at the right."""
+    widths = _widths(table)
+    gap = max(1, min(4, (width - 2 - sum(widths)) // max(1, len(widths) - 1)))
+    for name, *figures in table:
+        right = [
+            span(text.rjust(wide + gap), style)
+            for (text, style), wide in zip(figures, widths[1:], strict=False)
+        ]
+        yield spread(row(" ", name), row(*right, " "), width)
