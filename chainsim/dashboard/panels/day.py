@@ -57,7 +57,7 @@ def _chart(scene: Scene, width: int, height: int) -> list[Row]:
         empty = sum(due <= floor for due, _ in columns)
         paid = sum(settled > floor for _, settled in columns)
         waiting = span("░" * (len(columns) - empty - paid), "warn")
-        rows.append(row(" " * (1 + empty), waiting, span("█" * paid, "spark")))
+        rows.append(row(" " * (1 + empty), waiting, span("█" * paid, "lead")))
     first, last = clock.time(from_us), clock.time(until_us)
     legend = "█ settled  ░ due, not settled".center(width - len(first) - len(last))
     return [*rows, row(span(f" {first}{legend}{last}", "dim"))]

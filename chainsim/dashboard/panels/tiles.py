@@ -117,8 +117,11 @@ def _quorum(scene: Scene) -> Tile:
     quorum, margin = vitals.quorum_of(scene), scene.margin
     kind = "vote"
     if quorum.has_unreliable:
-        kind = "honest" if any(node.byzantine for node in scene.voting) else "sound"
-    figures = [f"{quorum.voting} {kind}, need {quorum.needed}", f"{quorum.voting} of {margin.n}"]
+        kind = "honest" if any(node.byzantine for node in scene.voting) else "reliable"
+    figures = [
+        f"{quorum.voting} {kind}, need {quorum.needed}",
+        f"{quorum.voting}, need {quorum.needed}",
+    ]
     word, hue = (f"{quorum.spare} SPARE", "ok") if quorum.spare > 0 else ("NO SPARE", "warn")
     aside = f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
     if margin.more == 1:
@@ -181,7 +184,10 @@ def _harm(scene: Scene) -> tuple[list[str], str]:
             if not any(part.unknown for part in sums.values()):
                 units = scene.model.subjects.units
                 amounts = (short_amount(part.value, asset, units) for asset, part in sums.items())
-                figures.insert(0, f"{' + '.join(amounts)} {label}")
+                value = " + ".join(amounts)
+                if state == "held":  # this word is shorter
+                    figures.insert(0, f"{value} waits")
+                figures.insert(0, f"{value} {label}")
             return figures, style
     return ["nothing overdue"], ""
 

@@ -65,8 +65,8 @@ def causes(scene: Scene) -> Iterator[str]:
         return f"{text}." if is_named and not lead else sentences([text])
 
     for level in Detail:
-        yield sentence([*_validators(scene, level), *_service(scene)])
-    shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene)]
+        yield sentence([*_validators(scene, level), *_service(scene, level)])
+    shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene, Detail.NUMBERS)]
     for count in reversed(range(1, len(shortest))):
         yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
 
@@ -127,12 +127,13 @@ def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> s
     if mark.state is LaneState.CHEATS and mark.fault is not None and not ids[1:]:
         deed = deed_of(scene, ids[0], mark.fault)
         return f": it {deed}" if deed else ", but has made no attack yet"
-    if has_other_times and len({trouble.from_us for trouble in troubles}) == 1:
+    starts_us = {trouble.from_us for trouble in troubles}
+    if has_other_times and len(starts_us) == 1 and troubles[0].from_us:
         return f" since {time_words(scene, troubles[0].from_us)}"
     return ""
 
 
-def _service(scene: Scene) -> Iterator[str]:
+def _service(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
     # A reason has the states of validators as they were when its period began.
@@ -145,7 +146,8 @@ def _service(scene: Scene) -> Iterator[str]:
             yield "no other validator may lead"
     elif period.state == "saturated":
         limit = f"{reason} is the limit" if reason.kind == "queue-full" else str(reason)
-        yield f"the ledger is overloaded: {limit}" if limit else "the ledger is overloaded"
+        is_brief = level is Detail.NUMBERS or not limit
+        yield "the ledger is overloaded" if is_brief else f"the ledger is overloaded: {limit}"
     elif cause := str(reason):
         yield cause
     elif period.state == "changing-leader" or scene.view_change:

@@ -10,6 +10,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.grid import grid_of
 from chainsim.dashboard.model.facts import Tab
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.panels.palette import terminal_styles
 from chainsim.dashboard.panels.rows import cells
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
@@ -90,6 +91,7 @@ body = {{ source = "ash/cash", target = "oak/cash", amount = "{}.00 EUR" }}
 """
 """A step for ``EVENING``, with gaps for its time and its amount."""
 
+STYLES = frozenset(terminal_styles())
 EVER_NS = 10**18
 HOUR_US = 3_600_000_000
 
@@ -233,11 +235,12 @@ def table_row(text: str, name: str) -> list[str]:
 
 
 def screen(app: App, width: int, height: int) -> str:
-    """Renders a frame as plain text, asserting that no rows overlap."""
+    """Renders a frame as plain text, asserting that no rows overlap and that all styles exist."""
     rows = [[" "] * width for _ in range(height)]
     taken = [bytearray(width) for _ in range(height)]
     for x, y, wide, one in app.frame(width, height):
         assert taken[y][x : x + wide] == bytes(wide)
+        assert STYLES.issuperset(style for _, style in one), one
         taken[y][x : x + wide] = b"x" * wide
         rows[y][x : x + wide] = cells("".join(words for words, _ in one), wide)
     return "".join("".join(row).rstrip() + "\n" for row in rows)
