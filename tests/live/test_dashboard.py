@@ -346,7 +346,9 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", "x v0 down", "xx", "v0 is down", "+ money -", "SAFE")
+        person.sees(
+            "PAUSED", "1.500000 of", "x v0 down", "#####", "v0 is down", "+ money -", "SAFE"
+        )
         assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves

@@ -107,12 +107,16 @@ def impairment(fault: Fault) -> Names:
         case SlowCpu() | SlowFsync():
             part = "CPU" if isinstance(fault, SlowCpu) else "disk"
             return f"{part} {fault.factor / PPM:g} times slower", f"slow {part}", "slow"
+        case Link(loss=int(loss)) if loss and not fault.node:  # it spares some links of its nodes
+            if loss == PPM:
+                return "some links cut", "links cut"
+            return f"{percent(loss, PPM)} lost on some links", "lossy links"
         case Link(loss=int(loss)) if loss:
             return f"{percent(loss, PPM)} of messages lost", f"{percent(loss, PPM)} lost"
-        case Link(latency=int(latency_us)) if latency_us:
+        case Link(latency=int(latency_us)) if latency_us and fault.node:
             return f"messages {long_duration(latency_us)} late", "slow links"
         case Link():
-            return ("slow links" if fault.bandwidth else "bad links",)
+            return ("slow links" if fault.bandwidth or fault.latency else "bad links",)
         case Mangle(drop=True):
             return "some messages lost", "some lost"
     return KINDS.get(fault.kind, (fault.kind.replace("-", " "),))

@@ -147,6 +147,11 @@ def test_an_impairment_has_one_plain_name_in_row_band_cause_and_history(fault, n
     assert box(text, "history")[0].endswith(f": {name} to now")
 
 
+def test_a_fault_of_one_link_is_not_said_to_take_all_messages_of_its_ends() -> None:
+    text = screen(with_faults(900_000, "link from=v1 to=v2 loss=100% at=100ms"), 80, 24)
+    assert cause(text) == "v1 and v2 are impaired (some links cut)."
+
+
 def test_a_degraded_network_has_the_time_of_a_present_cause_and_each_cause_its_own() -> None:
     faults = "isolate node=v1 at=500ms for=1s", "crash node=v2 at=1s", "slow node=v3 factor=2 at=3s"
     assert first_line(
