@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.faults.byzantine import with_minimal_deviations
+from chainsim.explore.generate.faults.combinations import all_types_but_one
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import message_types
 from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
@@ -34,6 +35,8 @@ CHANCE: Final = 220_000
 """Probability (ppm) that such a run replaces the timed faults of a seed."""
 ENTRY_CHANCE: Final = 300_000
 """Probability (ppm) that its clients send through entry nodes."""
+ONE_TYPE_CHANCE: Final = 300_000
+"""Probability (ppm) that a deserter goes on sending one type of message."""
 DESERTIONS: Final = (0, 2, 4, 8, 14)
 """Time-outs from the laggard's return to the desertion. An early one stops the chain until the
 laggard votes; before a late one, new checkpoints overtake its transfer."""
@@ -53,7 +56,7 @@ def draw_bare_quorum(
     cast = cast_of(scenario)
     if not cast.f:
         return None
-    draw = Draw(stream, cast, model)
+    draw = Draw(stream, cast, model, rare=Stream(seed, "explore/one-type-sent"))
     absence = _absence(draw)
     desertion_us = absence.until_us + cast.timeout_us * stream.pick(DESERTIONS)
     away: dict[str, Any] = {"node": absence.laggard, "at": absence.at_us, "until": absence.until_us}
@@ -96,6 +99,8 @@ def _desertion(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
     ignores = ByzantineFault(node=node, behaviour="withhold", receivers=(laggard,), types=ignored)
     forges = ByzantineFault(node=node, behaviour="bogus-state", chance=PPM)
     unsent = stream.pick(((), (*message_types(protocol), Reply.TYPE)))  # none named means all
+    if draw.rare.chance(ONE_TYPE_CHANCE):
+        unsent = all_types_but_one(protocol, draw.rare)
     silence = ByzantineFault(node=node, behaviour="silent", types=unsent, at=at_us)
     return [stream.pick((ignores, forges)), silence]
 

@@ -22,6 +22,11 @@ from chainsim.explore.generate.faults.client_paths import (
     with_entry_nodes,
     with_large_requests,
 )
+from chainsim.explore.generate.faults.combinations import (
+    with_needed_laggard,
+    with_one_type_sent,
+    with_two_alterations,
+)
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.faults.long_outage import with_long_outage
@@ -63,6 +68,9 @@ ADDITIONS: Final[dict[str, Callable[[Draw, Scenario], Scenario]]] = {
     "backlog": with_backlog,
     "damaged-links": with_damaged_links,
     "real-signatures": with_real_signatures,
+    "needed-laggard": with_needed_laggard,
+    "one-type-sent": with_one_type_sent,
+    "two-alterations": with_two_alterations,
 }
 """The generators that may add to a drawn scenario, in their order, by the name of their stream.
 An addition that exceeds the fault budget is left out."""
