@@ -313,8 +313,8 @@ class Cluster(MessageRules):
 
         Without names, all checks and the scenario's expectations apply. The run can continue
         afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``, and
-        a claim of progress in an unfinished run with ``Inconclusive``. A message that a variant
-        holds back without harm gives ``Advice``.
+        a claim of progress while anything is pending with ``Inconclusive`` or ``Advice``. A message
+        that a variant holds back without harm gives ``Advice``.
         """
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):
@@ -339,7 +339,7 @@ class Cluster(MessageRules):
                 "check() passes, but no block was decided: submit a request and settle() "
                 'first, or name what to judge, as in check("safety")'
             )
-        warn_if_unfinished(names, base.expect, result, self._simulation.world)
+        warn_if_unfinished(names, result, self._simulation, self._recording)
         return result
 
     def _overlooked(self) -> list[Oversight]:

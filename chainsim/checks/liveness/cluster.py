@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from chainsim.checks.base import Check
-from chainsim.checks.context import CheckContext
+from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import Bounds
 from chainsim.checks.liveness.catching_up import PIECES_FETCHED, CatchingUp
 from chainsim.checks.liveness.connectivity import Connectivity, Quorum
@@ -206,6 +206,20 @@ class ClusterState:
                     state.height,
                     max(available_us, state.height_us, state.catching_up.step_us),
                 )
+
+    def behind(self, end: RunEnd) -> Iterator[tuple[NodeId, Sequence]]:
+        """Yield each running laggard with its height, unless its lag is part of normal operation.
+        Where empty blocks never end, some validator usually lacks the latest of them."""
+        for node, height, since_us in self.laggards():
+            status = end.nodes.get(node)
+            # The trace shows a block only once it is durable, so the node may be further.
+            if status is None or not status.up or status.executed >= self.top:
+                continue
+            is_endless = self.context.conduct.empty_block_us is not None
+            lacks_requests = status.executed < self.top - self.empty_blocks
+            is_recent = end.at_us - max(since_us, self.last_fault_us) <= self.bounds.repair_us
+            if lacks_requests or not (is_endless and is_recent):
+                yield node, height
 
     def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
         """The time at which the first honest node in ``sources`` reached ``height``, or None."""

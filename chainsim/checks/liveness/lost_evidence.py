@@ -10,10 +10,11 @@ duty, because a replica with bounded memory may drop it.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-from chainsim.checks.base import Finding
+from chainsim.checks.base import Awaited, Finding, Pending
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -92,6 +93,13 @@ class LostEvidence(Rules):
                 if finding.at_us + grace_us < end.at_us:
                     first.setdefault(node, finding)
         return list(first.values())
+
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        grace_us = GRACE_INTERVALS * self._context.parameters.status_interval_us
+        for node, receiver in self._receivers.items():
+            for finding in filter(None, receiver.put_aside.values()):
+                if end.at_us <= finding.at_us + grace_us:
+                    yield Pending(Awaited.MESSAGE, node, finding.at_us + grace_us)
 
     def _on_handled(self, record: VariantHandled) -> None:
         """Tell a variant that handles a vote a little later from one that discards it."""

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.base import Awaited, Finding, Pending, moment, seconds
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.bounds import FOREVER_US, Conditions
 from chainsim.checks.liveness.cluster import ClusterState
@@ -182,6 +182,9 @@ class ObserverProgress(Rules):
     def is_pending(self, now_us: int) -> bool:
         """Whether an observer lags, and its deadline is still ahead."""
         return any(gap.due_us >= now_us for _, gap in self._deadlines())
+
+    def pending(self, end: RunEnd) -> list[Pending]:
+        return [Pending(Awaited.BLOCK, node) for node, _ in self._deadlines()]
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         now_us = end.at_us

@@ -33,7 +33,7 @@ from chainsim.support.text.names import names
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Submitted
-from consensus.types import NodeId
+from consensus.types import NodeId, Sequence
 
 TIMEOUTS_PER_VOTER: Final = 25
 """The undeclared bound, in time-outs per member of a quorum. Randomised elections have no worst
@@ -173,6 +173,14 @@ class OpaqueLiveness(Liveness):
                     or "the run ends before the bound"
                 )
                 self._excused[node] = self.cluster.top - height, reason
+
+    def _must_catch_up(self, node: NodeId, height: Sequence) -> bool:
+        quorum = self._stability.quorum()
+        return not (self._stability.obstacle(quorum, node) or self._lag_excuse(quorum))
+
+    def _between_views(self, end: RunEnd) -> list[NodeId]:
+        """No rule says when an opaque protocol must have a leader, unless a request waits."""
+        return []
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
         """Report stuck validators, unless a permanent fault excuses them from catching up."""

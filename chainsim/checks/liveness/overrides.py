@@ -22,7 +22,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import Finding, one
+from chainsim.checks.base import Awaited, Finding, Pending, one
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -68,6 +68,17 @@ class Overrides(Rules):
             for finding, harm in self._old_omissions()
             if harm
         ]
+
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        for omission in self._omissions.values():
+            node, due_us = omission.finding.node, omission.finding.at_us + self._harm.grace_us
+            # STATUS messages never end, so a variant that batches them always has one put aside.
+            is_routine = isinstance(omission.first, Status) and not omission.unanswered
+            is_running = node in self._cluster.connectivity.running
+            if is_running and not is_routine and self._last_us[node] <= due_us:
+                # An omission is judged at the validator's next event, at the latest a STATUS timer.
+                interval_us = self._context.parameters.status_interval_us
+                yield Pending(Awaited.MESSAGE, node, max(due_us, end.at_us) + interval_us)
 
     def harmless(self) -> list[Finding]:
         return [finding for finding, harm in self._old_omissions() if not harm]

@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, moment
+from chainsim.checks.base import Awaited, CheckResult, Pending, moment
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.causes import Wait
@@ -228,6 +228,17 @@ class Participation(ClusterCheck):
 
     def wants_more(self, now_us: int, nodes: Mapping[NodeId, NodeStatus]) -> bool:
         return any(absence.due_us >= now_us for _, absence in self._behind(nodes))
+
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        cluster = self.cluster
+        for node, absence in self._behind(end.nodes):
+            # A correct member needs a moment to hear of a view, or longer if it was away when the
+            # view began. ``settle()`` doesn't wait for that, so it counts only after its chance.
+            was_passed_by = absence.since_us == self._newest_us < cluster.block_us[cluster.top]
+            had_chance = was_passed_by or absence.since_us + cluster.bounds.repair_us < end.at_us
+            if had_chance and end.at_us <= absence.due_us:
+                awaited = Awaited.BLOCK if end.nodes[node].fetching else Awaited.VIEW
+                yield Pending(awaited, node, absence.due_us)
 
     def at_end(self, end: RunEnd) -> None:
         self._diagnosis.statuses = lambda: end.nodes

@@ -8,11 +8,12 @@ interrupted run fails only if it has already missed a deadline or broken a rule.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, Stall
+from chainsim.checks.base import Awaited, CheckResult, Pending, Stall
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.causes import Wait
@@ -203,6 +204,21 @@ class Liveness(ClusterCheck):
 
     # The end of the run
 
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        cluster = self.cluster
+        # A client that is down waits for nothing. Its deadlines begin when it starts again.
+        for client in sorted(cluster.requests.waiting_clients() & end.clients.keys()):
+            yield Pending(Awaited.RESULT, client)
+        if not cluster.connectivity.may_decide():
+            yield Pending(Awaited.QUORUM)
+        for node, height in cluster.behind(end):
+            if self._must_catch_up(node, height):
+                yield Pending(Awaited.BLOCK, node)
+        for node in self._between_views(end):
+            yield Pending(Awaited.VIEW, node)
+        for rules in self._rules:
+            yield from rules.pending(end)
+
     def is_waiting(self) -> bool:
         return self.cluster.requests.count > 0
 
@@ -334,29 +350,37 @@ class Liveness(ClusterCheck):
         stall = self._diagnosis.stall(stuck, since_us, seen)
         self.fail(since_us, "", seen.height, stall, category)
 
-    def _report_stuck_validators(self, end: RunEnd) -> None:
-        cluster, connectivity = self.cluster, self.cluster.connectivity
-        for node, height, since_us in cluster.laggards():
-            has_source = cluster.available_us(height + 1, connectivity.largest_group()) is not None
-            if (
-                has_source
-                and (node, height) not in self._overdue
-                and connectivity.is_reachable(node)
-            ):
-                wait = Wait(node, height, since_us, end.at_us)
-                self._report(wait, TO_THE_END, self._diagnosis.observe(wait))
-        # Rule 19: if f+1 validators leave a view, all follow, and the view change completes.
+    def _must_catch_up(self, node: NodeId, height: Sequence) -> bool:
+        """Whether a laggard at ``height`` can reach validators that have its next block."""
+        connectivity = self.cluster.connectivity
+        available_us = self.cluster.available_us(height + 1, connectivity.largest_group())
+        return available_us is not None and connectivity.is_reachable(node)
+
+    def _between_views(self, end: RunEnd) -> list[NodeId]:
+        """The members of a live quorum that are changing views, if they are enough to complete the
+        change: once f+1 validators leave a view, all follow (rule 19)."""
+        connectivity = self.cluster.connectivity
         for quorum in connectivity.quorums()[-1:]:
             nodes = sorted(node for node in quorum.members if not end.nodes[node].active)
             if len(nodes) > connectivity.committee.f:
-                since_us = max(cluster.validators[node].view_us for node in nodes)
-                since = self.context.clock.at(since_us)
-                stuck = self.say(
-                    "From {} on, {} stayed between views {}", since, names(nodes), TO_THE_END
-                )
-                seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
-                stall = self._diagnosis.stall(stuck, since_us, seen)
-                self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.MUTE)
+                return nodes
+        return []
+
+    def _report_stuck_validators(self, end: RunEnd) -> None:
+        cluster = self.cluster
+        for node, height, since_us in cluster.laggards():
+            if (node, height) not in self._overdue and self._must_catch_up(node, height):
+                wait = Wait(node, height, since_us, end.at_us)
+                self._report(wait, TO_THE_END, self._diagnosis.observe(wait))
+        if nodes := self._between_views(end):
+            since_us = max(cluster.validators[node].view_us for node in nodes)
+            since = self.context.clock.at(since_us)
+            stuck = self.say(
+                "From {} on, {} stayed between views {}", since, names(nodes), TO_THE_END
+            )
+            seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
+            stall = self._diagnosis.stall(stuck, since_us, seen)
+            self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.MUTE)
 
     def _report_open_requests(self, end: RunEnd) -> None:
         rest = [each for each in self.cluster.servable() if each not in self._overdue]

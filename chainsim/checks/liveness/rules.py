@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.checks.base import Finding, Words
+from chainsim.checks.base import Finding, Pending, Words
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -32,6 +32,10 @@ class Rules:
     def at_end(self, end: RunEnd) -> Iterable[Finding]:
         """All violations, including those that only the final state shows."""
         return self._first.values()
+
+    def pending(self, end: RunEnd) -> Iterable[Pending]:
+        """The events that must still occur, or else ``at_end`` will report a violation later."""
+        return ()
 
     def harmless(self) -> Iterable[Finding]:
         """The departures from these rules that are no violations, because no harm has shown."""

@@ -8,10 +8,10 @@ the source's last block.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
-from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.base import Awaited, Finding, Pending, moment, seconds
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.catching_up import PIECES_FETCHED
@@ -71,6 +71,12 @@ class WayBack(Rules):
         if self._context.lossless:
             self._check_deadlines(end.at_us)
         return super().at_end(end)
+
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        members = self._cluster.connectivity.committee.ids
+        for node, height in self._cluster.behind(end):
+            if self._works(node) and any(self._is_source(peer, node, height) for peer in members):
+                yield Pending(Awaited.BLOCK, node)
 
     def _check_deadlines(self, now_us: int) -> None:
         cluster, connectivity = self._cluster, self._cluster.connectivity
