@@ -131,10 +131,11 @@ PROVEN: Final[dict[type, RecordBuilder]] = {
 }
 RECORDS: Final[dict[type, RecordBuilder]] = {
     tuple: _timer_expired,
+    str: TimerExpired,
     Milestone: _reached,
     BlockExecuted: _executed,
     StateInstalled: _installed,
     Report: _accused,
     **PROVEN,
 }
-"""The record builder for each effect type; timer keys are tuples."""
+"""The record builder for each effect type; timer keys are tuples, or a variant's strings."""

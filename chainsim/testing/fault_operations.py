@@ -11,7 +11,7 @@ from typing import Any, Final, Self
 from msgspec.structs import replace
 
 from chainsim.runs.recording import ended
-from chainsim.support.advisories import caller
+from chainsim.support.advisories import Advice, advise, caller
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import (
@@ -19,6 +19,7 @@ from chainsim.testing.faults import (
     counting_from,
     fields_of_line,
     flattened,
+    kit_name,
     read_fault,
     read_table,
     warn_of_ignored_fields,
@@ -31,6 +32,7 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.verbs.spec import Verb
+from scenarios.warning.resent_messages import retransmission_note
 
 _VERB: Final = -1
 _NOBODY: Final = -2
@@ -168,7 +170,8 @@ class FaultOperations(TimeOperations):
         if injected or not changes:
             for index in indices:
                 if index not in changes and not _is_over(faults[index], now_us):
-                    warn_untested(f"heal can't end the fault {faults[index].kind}: {_OWN_TIMING}")
+                    name = kit_name(faults[index])
+                    warn_untested(f"heal can't end the fault {name}: {_OWN_TIMING}")
         scheduler = self._simulation.world.faults
         changes_past = any(starmap(scheduler.changes_targets, changes.items()))
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
@@ -182,8 +185,9 @@ class FaultOperations(TimeOperations):
             fault = self._recording.faults[index]
             if not _is_over(fault, self.now_us):
                 text = (
-                    f"a cancellation ended this `with` block, so the fault {fault.kind} stayed for "
-                    "the rest of the test. Put the cancel scope inside the block, or call heal()"
+                    f"a cancellation ended this `with` block, so the fault {kit_name(fault)} "
+                    "stayed for the rest of the test. Put the cancel scope inside the block, or "
+                    "call heal()"
                 )
                 yield place, text
 
@@ -211,6 +215,9 @@ class FaultOperations(TimeOperations):
 
     def _inject(self, *faults: Fault) -> Injected:
         self._begin_operation("a fault")
+        for fault in faults:
+            if note := retransmission_note(self._recording.base, fault):
+                advise(Advice(note))
         next_us = self._stepper.now_us + 1
         known = self._recording.faults
         is_in_place = all(map(self._simulation.can_add, faults))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import partial, wraps
 from inspect import iscoroutine, isgenerator
@@ -43,8 +44,10 @@ class MessageRules(FaultOperations):
         pass the other filters. A saved scenario lists its choices up to the test's end, so that
         list holds only for this seed and these faults. The checks of liveness assume that it may
         choose any message that passes the other filters, so give those too.
+
+        Ordered links, as under Raft, resend a dropped message.
         """
-        return self.mangle(types, drop=True, **fields)
+        return self._short_form("drop", types, drop=True, **fields)
 
     def hold(self, types: MessageFilter = (), **fields: Any) -> Injected:
         """Keep messages back until the fault is healed; filters are as in ``drop``.
@@ -52,7 +55,7 @@ class MessageRules(FaultOperations):
         They then arrive, unless another hold selects them. On an ordered link, later messages
         wait behind a held one.
         """
-        return self.mangle(types, hold=True, **fields)
+        return self._short_form("hold", types, hold=True, **fields)
 
     @_types_may_come_first
     def delay(self, by: Duration, types: MessageFilter = (), **fields: Any) -> Injected:
@@ -60,7 +63,7 @@ class MessageRules(FaultOperations):
 
         Write ``delay("commit", by="20ms")`` or ``delay("20ms", "commit")``.
         """
-        return self.mangle(types, delay=duration_text(by), **fields)
+        return self._short_form("delay", types, delay=duration_text(by), **fields)
 
     def mangle(self, types: MessageFilter = (), **fields: Any) -> Injected:
         """Drop, delay, hold, duplicate, replay or corrupt messages; filters are as in ``drop``."""
@@ -77,6 +80,14 @@ class MessageRules(FaultOperations):
         finally:
             if len(self._recording.faults) == index:  # the fault was refused
                 del self._stepper.choosers[index]
+
+    def _short_form(self, name: str, types: MessageFilter, /, **fields: Any) -> Injected:
+        """Call ``mangle``, and let its errors name the method that the test has called."""
+        try:
+            return self.mangle(types, **fields)
+        except WrongUse as error:
+            error.args = (re.sub(r"\bmangle\b", name, str(error)),)
+            raise
 
     def _chooser(self, index: int, function: Callable[[MessageRow], object]) -> Chooser:
         """Let a test's function choose the messages of fault ``index``, and record its choices."""

@@ -12,6 +12,7 @@ from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.runs.build import Simulation
 from chainsim.support.advisories import Caller, caller
 from chainsim.support.text.quantities import seconds
+from chainsim.testing.faults import kit_name
 
 Oversight = tuple[Caller, str]
 """The line of the test that gets a warning, and the text."""
@@ -47,7 +48,7 @@ class Oversights:
                 lines = simulation.finish("duration").faults  # it may have refused to sign
         for index, place in self.injected.items():
             periods = [line for line in lines if line.index == index]
-            kind = simulation.scenario.faults[index].kind
+            kind = kit_name(simulation.scenario.faults[index])
             late_us = simulation.world.faults.first_late_arrival_us(index)
             # A summary credits a cut that would have stopped the service, even if nothing was sent.
             if not any(it.refusers or (it.touched and not it.no_effect) for it in periods):

@@ -235,7 +235,13 @@ class Replica(ABC):
             if kind is Receive:
                 self._receive(event.message)  # type: ignore[attr-defined]
             elif kind is TimerFired:
-                self._timers[event.key[0]]()  # type: ignore[attr-defined]
+                key = event.key  # type: ignore[attr-defined]
+                if key[0] not in self._timers:
+                    raise ConfigurationError(
+                        f"the shipped replica has no timer {key!r}: in your handle, answer a "
+                        f"TimerFired with event.key == {key!r}, and don't pass it to super()"
+                    )
+                self._timers[key[0]]()
             elif kind is Executed:
                 self.on_executed(event)  # type: ignore[arg-type]
             elif kind is Boot:

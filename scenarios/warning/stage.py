@@ -44,6 +44,7 @@ from scenarios.warning.opening_holdings import holding_warnings, unknown_country
 from scenarios.warning.own_leaders import unused_order_warnings
 from scenarios.warning.permissions import permission_warnings
 from scenarios.warning.replaced_keys import replaced_key_warnings
+from scenarios.warning.resent_messages import resent_message_advice
 from scenarios.warning.scripted_rates import scripted_rate_warnings
 from scenarios.workload.log import Log
 
@@ -212,5 +213,6 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: closed_day_warnings(valid.scenario, timetable_of(valid.scenario, drawn=False)),
     _unless_stored(lambda valid: few_leaders_advice(valid.scenario)),
     _unless_stored(lambda valid: besu_cost_advice(valid.scenario)),
+    _unless_stored(lambda valid: resent_message_advice(valid.scenario)),
 )
 """The rules, in the order in which their warnings are reported."""

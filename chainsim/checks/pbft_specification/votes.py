@@ -74,7 +74,7 @@ def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     if node.name == primary:
         return ""
     if primary not in node.heard.get((PROPOSAL, era.epoch, view, sequence, digest), ()):
-        return f"rule 3: accepted a batch that {primary}, primary of view {view}, never sent it"
+        return f"rule 3: accepted a batch that {primary}, primary of view {view}, never gave it"
     return ""
 
 

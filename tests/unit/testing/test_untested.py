@@ -244,7 +244,7 @@ def test_the_plugin_judges_a_test_that_passes(
     plugins = "-p", "chainsim.pytest_plugin", "-p", "pytest_trio.plugin"
     result = pytester.runpytest_subprocess(*plugins, "-W", rule, "--tb=line")
     assert result.parseoutcomes() == outcomes
-    texts = "safety (agreement", "mangle did nothing", "byzantine did nothing", "never evaluated"
+    texts = "safety (agreement", "drop did nothing", "byzantine did nothing", "never evaluated"
     result.stdout.fnmatch_lines([f"*Untested: *{text}*" for text in texts])
 
 
@@ -297,7 +297,7 @@ def test_an_earlier_cluster_is_judged_as_it_was_last_used(
         first.submit("a")
         first.run_for("100ms")
     else:
-        with pytest.warns(Untested, match="mangle did nothing"):
+        with pytest.warns(Untested, match="drop did nothing"):
             used_clusters.warn_of_oversights()
         used_clusters.forget(first)
 

@@ -1,0 +1,38 @@
+"""Advises on faults that drop or corrupt messages on links that retransmit them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.errors import AdviceText
+from scenarios.faults import Fault
+from scenarios.faults.network import Link, Mangle
+from scenarios.schema import Scenario, declared
+
+
+def resent_message_advice(scenario: Scenario) -> Iterator[AdviceText]:
+    """Advise on each fault whose dropped or corrupted messages the transport sends again."""
+    for index, fault in enumerate(scenario.faults):
+        if text := retransmission_note(scenario, fault):
+            yield AdviceText(f"faults[{index}]: {text}")
+
+
+def retransmission_note(scenario: Scenario, fault: Fault) -> str:
+    """Say what a fault does instead of dropping or corrupting; empty if it does what it says."""
+    needs_order = declared(scenario).links == "ordered"
+    if not needs_order and scenario.network.transport in (None, "datagram"):
+        return ""
+    if isinstance(fault, Mangle) and fault.drop:
+        effect = "`drop` can't lose single messages"
+    elif isinstance(fault, Mangle | Link) and fault.corrupt:
+        effect = "`corrupt` delivers no damaged message"
+    else:
+        return ""
+    if needs_order:  # the protocol gets ordered links whatever the setting says
+        remedy = "To lose messages, isolate the receiver for more than 5 s"
+    else:
+        remedy = 'To lose or damage single messages, set network.transport = "datagram"'
+    return (
+        f"{effect} on simulated ordered or TCP links: each is sent again until it arrives intact, "
+        f"and later ones wait behind it, unless the connection is reset after 5 s. {remedy}"
+    )
