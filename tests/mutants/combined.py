@@ -9,8 +9,7 @@ from contextlib import AbstractContextManager
 
 from chainsim.simulation.swaps import swapped
 from consensus.common.replica import Replica
-from consensus.common.state_transfer import StateTransfer
-from consensus.messages import FetchState, Message
+from consensus.messages import Message, State
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts
 from consensus.records import AcceptedRecord
@@ -55,29 +54,29 @@ def status_is_a_heartbeat() -> AbstractContextManager[None]:
     return swapped((Timeouts, "request_timer_fired", request_timer_fired))
 
 
-def fetchers_votes_ignored() -> AbstractContextManager[None]:
-    """A source ignores the votes of a peer that fetches a state from it, because that peer must not
-    vote meanwhile. It takes the transfer for finished only when its next checkpoint is stable,
-    which may need those very votes."""
+def waits_for_its_source() -> AbstractContextManager[None]:
+    """After a state transfer, a replica ignores proposals and votes until the member that sent the
+    last piece has shown it where the chain is, by any further message. That member may be gone."""
 
-    def on_fetch_state(self: StateTransfer, message: FetchState) -> None:
-        vars(self).setdefault("fetchers", {})[message.sender] = self.core.stable
-        serve(self, message)
+    def _receive(self: Replica, message: Message) -> None:
+        core = self.core
+        if core.transferring:
+            if isinstance(message, State):
+                vars(self)["source"] = message.sender
+        elif message.sender == vars(self).get("source") and not isinstance(message, State):
+            del vars(self)["source"]
+        elif "source" in vars(self) and message.TYPE in core.guard.TYPES:
+            return
+        original(self, message)
 
-    def counts_vote(self: Replica, vote: Message) -> bool:
-        stable = vars(self.core.transfer).get("fetchers", {}).get(vote.sender)
-        return stable != self.core.stable and counts(self, vote)
-
-    serve, counts = StateTransfer.on_fetch_state, Replica.counts_vote
-    return swapped(
-        (StateTransfer, "on_fetch_state", on_fetch_state), (Replica, "counts_vote", counts_vote)
-    )
+    original = Replica._receive
+    return swapped((Replica, "_receive", _receive))
 
 
 _ROWS: tuple[Row, ...] = (
     ("an early proposal's requests are never checked", "validity", early_proposals_unchecked),
     ("a primary's STATUS counts as progress", "liveness", status_is_a_heartbeat),
-    ("votes are ignored after a state transfer", "liveness", fetchers_votes_ignored),
+    ("a replica waits for the source of its state", "liveness", waits_for_its_source),
 )
 
 MUTANTS = table(801, _ROWS)

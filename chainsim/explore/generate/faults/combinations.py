@@ -119,9 +119,10 @@ def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
         return scenario
     usage = Usage(scenario)
     honest = [id_ for id_ in cast.ids if id_ not in usage.faulty]
-    if not 0 < usage.quorum_margin < len(honest) or not may_shrink_windows(scenario):
+    if not cast.f or not 0 <= usage.quorum_margin < len(honest) or not may_shrink_windows(scenario):
         return scenario
     laggard, *crashed = stream.sample(honest, 1 + usage.quorum_margin)
+    crashed += usage.faulty  # a Byzantine validator might vote in the laggard's place
     at_us = 1 + stream.below(cast.timeout_us // 4 + 1)
     back_us = at_us + cast.timeout_us * stream.between(2, 6)
     when = When(event="executed", node=laggard, since=back_us, count=stream.between(1, 3))
@@ -130,7 +131,8 @@ def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
         scenario = replace(scenario, consensus=consensus)
         when = stream.pick((when, When(event="state-transferred", node=laggard)))
     away = Isolate(node=laggard, at=at_us, until=back_us)
-    return _with(scenario, away, Crash(nodes=draw.ordered(crashed), when=when))
+    crashes = [Crash(node=node, when=when) for node in draw.ordered(crashed)]
+    return _with(scenario, away, *crashes)
 
 
 def _may_draw(draw: Draw, behaviour: str) -> bool:

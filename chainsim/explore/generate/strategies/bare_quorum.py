@@ -22,7 +22,7 @@ from chainsim.explore.generate.limits import has_room, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
 from consensus.messages import Reply, Request
-from scenarios.faults import FAULTS, Fault
+from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import Crash
@@ -35,6 +35,8 @@ CHANCE: Final = 220_000
 """Probability (ppm) that such a run replaces the timed faults of a seed."""
 ENTRY_CHANCE: Final = 300_000
 """Probability (ppm) that its clients send through entry nodes."""
+CRASH_CHANCE: Final = 250_000
+"""Probability (ppm) that a deserter is an honest source, which crashes after the transfer."""
 ONE_TYPE_CHANCE: Final = 300_000
 """Probability (ppm) that a deserter goes on sending one type of message."""
 DESERTIONS: Final = (0, 2, 4, 8, 14)
@@ -56,7 +58,7 @@ def draw_bare_quorum(
     cast = cast_of(scenario)
     if not cast.f:
         return None
-    draw = Draw(stream, cast, model, rare=Stream(seed, "explore/one-type-sent"))
+    draw = Draw(stream, cast, model, rare=Stream(seed, "explore/deserters"))
     absence = _absence(draw)
     desertion_us = absence.until_us + cast.timeout_us * stream.pick(DESERTIONS)
     away: dict[str, Any] = {"node": absence.laggard, "at": absence.at_us, "until": absence.until_us}
@@ -93,8 +95,11 @@ def _absence(draw: Draw) -> Absence:
 
 
 def _desertion(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
-    """Make ``node`` a source that forges states or ignores the laggard, and stop its votes."""
+    """Make ``node`` a source that forges states or ignores the laggard, and stop its votes. Or let
+    it serve the laggard correctly, and crash as the transfer ends."""
     stream, protocol = draw.stream, draw.cast.protocol
+    if draw.rare.chance(CRASH_CHANCE):
+        return [Crash(node=node, when=When(event="state-transferred", node=laggard))]
     ignored = stream.pick((("state", "certified-batch"), tuple(protocol.types)))
     ignores = ByzantineFault(node=node, behaviour="withhold", receivers=(laggard,), types=ignored)
     forges = ByzantineFault(node=node, behaviour="bogus-state", chance=PPM)
