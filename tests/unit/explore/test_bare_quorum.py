@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.model import cast_of, model_of
 from chainsim.explore.generate.options import with_drawn_cap
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from chainsim.explore.sweep.outcome import run_scenario
@@ -38,7 +38,8 @@ def test_some_default_seeds_use_up_the_fault_budget_and_can_be_saved():
             bare.append(scenario)
     assert 10 <= len(bare) <= 25
     for scenario in bare:
-        assert Usage(scenario).safety_margin == 0
+        usage = Usage(scenario)
+        assert len(usage.faulty) == cast_of(scenario).f
         assert load_text(resolved_toml(scenario)) == scenario
 
 

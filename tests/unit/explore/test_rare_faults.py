@@ -83,7 +83,9 @@ def test_former_keys_vote_after_each_retirement_but_not_through_idle_hours() -> 
 def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
     strategy: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # A wrong clock and a forger of proofs share the budget of f.
+    # A wrong clock, a forger of proofs and the combinations share the budget of f.
+    monkeypatch.setattr("chainsim.explore.generate.faults.combinations.CHANCE", 0)
+    monkeypatch.setattr("chainsim.explore.generate.faults.combinations.SILENCE_CHANCE", 0)
     monkeypatch.setattr("chainsim.explore.generate.faults.other_nodes.FORGERS", ())
     monkeypatch.setattr("chainsim.explore.generate.strategies.bare_quorum.CHANCE", 0)
     for seed in range(sized(15, 40)):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.faults.drawing import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import RARE
 from chainsim.explore.generate.model import (
@@ -53,7 +54,10 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
             only_shapes_crashes = (
                 strategy in ("stages", "aimed", "locks", "stale") and fault.kind == "torn-write"
             )
-            if fault.kind not in (BYZANTINE, "late-start", "diverge") and not only_shapes_crashes:
+            follows_laggard = fault.kind == "crash" and fault.when and not fault.length_us()
+            if follows_laggard:
+                assert Usage(scenario).keeps_progress, f"seed {seed}: {fault} leaves no quorum"
+            elif fault.kind not in (BYZANTINE, "late-start", "diverge") and not only_shapes_crashes:
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"
 
 
