@@ -16,7 +16,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-_NOT_USERS: Final = ("chainsim.", "contextlib", "collections", "trio.")
+_NOT_USERS: Final = ("chainsim.", "scenarios.", "contextlib", "collections", "trio.")
 """The prefixes of the modules that can stand between a warning and the line that it is about."""
 
 

@@ -27,6 +27,7 @@ from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
 from scenarios.values.client_ids import party_of
 from scenarios.values.units import PPM
+from scenarios.warning.resent_messages import retransmission_note
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",
@@ -188,7 +189,8 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
     detail = ""
     match fault := scenario.faults[line.index]:
         case Mangle() | Link() if fate := _fate(fault):
-            return f"{_messages(fault, line, names)} were {fate}"
+            again = " and sent again" if retransmission_note(scenario, fault) else ""
+            return f"{_messages(fault, line, names)} were {fate}{again}"
         case Clog():
             return f"{_messages(fault, line, names)} were held back"
         case Partition(asymmetric=True):
