@@ -1,0 +1,186 @@
+"""Draws programs for the kit, and tests what the silence of their ``check()`` promises."""
+
+from __future__ import annotations
+
+import re
+import warnings
+from contextlib import suppress
+from typing import Any, ClassVar, NamedTuple
+
+from chainsim.checks.base import Finding
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.testing import Advice, CheckFailed, Cluster, Inconclusive, NotReached, cluster
+from consensus.effects import Broadcast, Send
+from consensus.events import Receive
+from consensus.pbft.replica import Replica as Pbft
+from consensus.qbft.replica import Replica as Qbft
+from scenarios.support.rng import Stream
+
+NODES = ("r0", "r1", "r2", "r3")
+TYPES = {
+    "pbft": ("pre-prepare", "prepare", "commit", "view-change", "new-view", "status"),
+    "qbft": ("proposal", "prepare", "commit", "round-change", "status"),
+    "raft": ("append-entries", "request-vote"),
+}
+CATCHING_UP = ("certified-batch", "state", "status")
+DURATIONS = ("1ms", "15ms", "300ms", "2s", "7s")
+ENDLESS_BLOCKS = {"consensus.qbft.empty_block_interval": "2s"}
+JUST_RETURNED_US = 1_000_000
+LATER = "120s"
+"""The time for which a run continues after a silent ``check()``."""
+
+Call = tuple[str, tuple[Any, ...]]
+"""The name of a method of ``Cluster``, with its arguments."""
+
+
+class Program(NamedTuple):
+    seed: int
+    protocol: str
+    settings: dict[str, str]
+    flaw: str
+    """How r3 treats the messages of ``types``; empty for the shipped protocol."""
+    types: tuple[str, ...]
+    calls: tuple[Call, ...]
+
+
+class Flaw:
+    """Makes r3 treat messages as ``program`` says. ``ignores`` hides below ``handle``."""
+
+    program: ClassVar[Program]
+
+    def _is_hit(self, flaw, message):
+        is_flawed = (self.core.id, flaw) == ("r3", Flaw.program.flaw)
+        return is_flawed and message.TYPE in Flaw.program.types
+
+    def handle(self, event):
+        if isinstance(event, Receive) and self._is_hit("discards", event.message):
+            return []
+        return [
+            effect
+            for effect in super().handle(event)
+            if not (
+                isinstance(effect, Send | Broadcast) and self._is_hit("withholds", effect.message)
+            )
+        ]
+
+    def _route(self, message):
+        if not self._is_hit("ignores", message):
+            super()._route(message)
+
+
+class FlawedPbft(Flaw, Pbft):
+    DECLARATION = Pbft.DECLARATION
+
+
+class FlawedQbft(Flaw, Qbft):
+    DECLARATION = Qbft.DECLARATION
+
+
+FLAWED = {"pbft": FlawedPbft, "qbft": FlawedQbft}
+
+
+def drawn(seed: int) -> Program:
+    rng = Stream(seed, "program")
+    protocol = rng.pick(tuple(TYPES))
+    flaw = "" if protocol == "raft" else rng.pick(("", "", "discards", "withholds", "ignores"))
+    types = rng.pick(((rng.pick(TYPES[protocol]),), CATCHING_UP))
+    calls: list[Call] = [("submit", ("first",))]
+    for number in range(rng.between(2, 6)):
+        calls.append(_fault(rng, protocol))
+        if rng.below(10) < 7:
+            calls.append(("submit", (f"request-{number}",)))
+        calls.append(rng.pick((("run_for", (rng.pick(DURATIONS),)), ("settle", ("5s",)))))
+    endings = ((), (("heal", ()),), (("heal", ()), ("settle", ())), (("heal", ()), ("settle", ())))
+    settings = rng.pick(({}, {}, {"network.latency": "40ms"}, {"network.transport": "tcp"}))
+    if protocol == "qbft" and rng.below(10) < 3:
+        settings = ENDLESS_BLOCKS
+    return Program(seed, protocol, settings, flaw, types, (*calls, *rng.pick(endings)))
+
+
+def _fault(rng: Stream, protocol: str) -> Call:
+    node = rng.pick((*NODES, "r3", "r3"))
+    type_ = rng.pick(TYPES[protocol])
+    lines = [
+        f"crash node={node}",
+        f"crash node={node} for=1s",
+        f"isolate node={node}",
+        f"pause node={node}",
+        f"mangle type={type_} to={node} drop=true",
+        f"mangle type={type_} to={node} delay=300ms",
+    ]
+    rare = [f"crash node={node} for=100ms every=3s", "crash node=dealer-a"]
+    calls: list[Call] = [("fault", (line,)) for line in (*lines, rng.pick(rare))]
+    calls += [("heal", ()), ("heal", ()), ("restart", (node,))]
+    if protocol != "raft":  # Raft leaves no view on request.
+        calls.append(("change_view", ()))
+    return rng.pick(calls)
+
+
+def played(program: Program) -> tuple[Cluster, bool]:
+    """Play a program. Also returns whether it ends with ``settle()`` in a healed network."""
+    Flaw.program = program  # a replay finds the class by its name, so no closure can hold this
+    protocol = FLAWED[program.protocol] if program.flaw else program.protocol
+    kit = cluster(protocol=protocol, seed=program.seed, settings=program.settings)
+    is_settled = False
+    for name, arguments in program.calls:
+        is_settled = False
+        with suppress(NotReached):
+            getattr(kit, name)(*arguments)
+            is_settled = program.calls[-2:] == (("heal", ()), ("settle", ()))
+    return kit, is_settled
+
+
+def verdict(kit: Cluster) -> tuple[str, str]:
+    """Whether ``check()`` "fails", is "unfinished", "advises" or is "silent", with its words."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        try:
+            kit.check()
+        except CheckFailed as failure:
+            return "fails", str(failure)
+    texts = [str(each.message) for each in caught if each.category in (Advice, Inconclusive)]
+    for text in texts:
+        if "not finished" in text:
+            return "unfinished", text
+    return ("advises", texts[0]) if texts else ("silent", "")
+
+
+def follow(kit: Cluster, advice: str, *, heals: bool = True) -> None:
+    """Do what the warning of an unfinished run says."""
+    match = re.search(r'Call (settle|run_for)\((?:within=)?(?:"(\w+)")?\)', advice)
+    assert match, advice
+    if heals:
+        kit.heal()
+    name, duration = match.groups()
+    getattr(kit, name)(*filter(None, [duration]))
+
+
+def _is_stated_limit(finding: Finding, checked_us: int) -> bool:
+    """Whether a validator lacked the newest view so briefly that a correct one could have too."""
+    if finding.category != Failure.OLD_VIEW or finding.stall is None:
+        return False
+    return checked_us - finding.stall.since_us < JUST_RETURNED_US
+
+
+def examine(program: Program) -> str:
+    """Assert the promises of the program's ``check()``, and return its verdict."""
+    kit, is_settled = played(program)
+    first, words = verdict(kit)
+    if not program.flaw:
+        assert first in ("silent", "fails") or not is_settled, words
+    if first == "silent":
+        saved = cluster(scenario=kit.scenario).run()
+        findings = [finding for check in saved.checks for finding in check.findings]
+        if findings and all(_is_stated_limit(finding, kit.now_us) for finding in findings):
+            return "too recent"
+        assert [check.detail for check in saved.checks if not check.ok] == []
+        kit.run_for(LATER)
+        later, words = verdict(kit)
+        assert later != "fails", words
+    elif first == "unfinished":
+        with suppress(*([NotReached] if program.flaw else [])):  # that is a verdict on the flaw
+            follow(kit, words)
+            second, more = verdict(kit)
+            # What a flawed variant does during the wait may be pending in turn.
+            assert more != words if program.flaw else second == "silent", (words, more)
+    return first

@@ -1,0 +1,73 @@
+"""``check()`` names each kind of pending event, and a call that brings the verdict."""
+
+import pytest
+
+from chainsim.testing import Advice, CheckFailed, Inconclusive
+from tests.properties.pending import CATCHING_UP, Program, follow, played, verdict
+
+# Following advice calls heal(), whether or not a fault can be healed.
+pytestmark = pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
+
+
+def after_one_request(flaw="", types=()):
+    calls = (("submit", ("a",)), ("settle", ()))
+    return played(Program(1, "pbft", {}, flaw, types, calls))[0]
+
+
+def advice(c, category, match):
+    with pytest.warns(category, match=match) as caught:
+        c.check()
+    [warning] = [each for each in caught if each.category is category]
+    return str(warning.message)
+
+
+def test_a_missing_quorum_is_pending_without_a_request():
+    c = after_one_request()
+    c.crash("r1", "r2")
+    c.run_for("100s")
+    follow(c, advice(c, Advice, "lack a quorum"))
+    assert verdict(c) == ("silent", "")
+
+
+def test_a_laggard_is_pending_only_once_it_can_catch_up():
+    c = after_one_request("ignores", CATCHING_UP)
+    with c.isolate("r3"):
+        c.submit("b")
+        c.run_for("1s")
+        assert verdict(c) == ("silent", "")
+    advice(c, Advice, "r3 must still catch up")
+
+
+@pytest.mark.parametrize(
+    ("flaw", "type_", "pending"),
+    [
+        ("withholds", "commit", "r3 has yet to pass on"),
+        ("ignores", "new-view", "r3 must still enter"),
+    ],
+)
+def test_a_flaw_that_settle_does_not_await_fails_after_the_advised_wait(flaw, type_, pending):
+    c = after_one_request(flaw, (type_,))
+    c.change_view()
+    c.submit("b")
+    c.settle()
+    follow(c, advice(c, Advice, pending))
+    with pytest.raises(CheckFailed, match="r3"):
+        c.check()
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        "crash nodes=r2,r3 for=600ms every=1s",
+        "crash node=r3 at=200s for=1s",
+        "crash node=dealer-b",
+    ],
+)
+def test_the_advice_works_where_a_plain_settle_would_time_out(cluster, fault):
+    c = cluster(settings={"duration": "300s"})
+    c.fault(fault)
+    c.submit("a", client="dealer-b")
+    c.submit("b", client="dealer-a")
+    words = advice(c, Inconclusive, "a request is open at dealer-a")
+    follow(c, words, heals=False)
+    assert verdict(c) == ("silent", "")
