@@ -39,14 +39,14 @@ def test_a_laggard_is_pending_only_once_it_can_catch_up():
 
 
 @pytest.mark.parametrize(
-    ("flaw", "type_", "pending"),
+    ("flaw", "types", "pending"),
     [
-        ("withholds", "commit", "r3 has yet to pass on"),
-        ("ignores", "new-view", "r3 must still enter"),
+        ("withholds", ("commit",), "r3 has yet to pass on"),
+        ("ignores", ("view-change", "new-view"), "r3 must still enter"),
     ],
 )
-def test_a_flaw_that_settle_does_not_await_fails_after_the_advised_wait(flaw, type_, pending):
-    c = after_one_request(flaw, (type_,))
+def test_a_flaw_that_settle_does_not_await_fails_after_the_advised_wait(flaw, types, pending):
+    c = after_one_request(flaw, types)
     c.change_view()
     c.submit("b")
     c.settle()
