@@ -132,7 +132,9 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
     if len(deadlines) < len(pending):
         wait_us = max(wait_us, planned_us + _SETTLING_US)
     wait_us = _whole_seconds(wait_us)
-    for fault in endless[:1]:
+    if endless:
+        fault = endless[0]
+        healing += '. Only its own "until" can end a repeating fault'
         # Stop in the middle between two periods of the fault, when the cluster is whole.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2

@@ -58,7 +58,7 @@ def test_a_flaw_that_settle_does_not_await_fails_after_the_advised_wait(flaw, ty
 @pytest.mark.parametrize(
     "fault",
     [
-        "crash nodes=r2,r3 for=600ms every=1s",
+        "isolate nodes=r2,r3 for=600ms every=1s",
         "crash node=r3 at=200s for=1s",
         "crash node=dealer-b",
     ],
