@@ -22,7 +22,7 @@ from chainsim.support.text.prose import first_few, listed
 from scenarios.faults import Fault
 from scenarios.tables.expect_spec import Expect
 from scenarios.values.client_ids import party_of
-from scenarios.values.units import show_duration
+from scenarios.values.units import MILLISECOND_US, SECOND_US, show_duration
 
 _CLAUSES: Final = {
     Awaited.QUORUM: "the validators lack a quorum or a leader",
@@ -33,8 +33,7 @@ _CLAUSES: Final = {
     Awaited.FAULT: "a fault has yet to begin or end",
 }
 _ONLY_SAFETY: Final = 'Or judge only safety with check("safety")'
-_SECOND_US: Final = 1_000_000
-_SETTLING_US: Final = 60 * _SECOND_US
+_SETTLING_US: Final = 60 * SECOND_US
 """The default time limit of ``settle()``."""
 
 
@@ -138,7 +137,8 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
         # Stop in the middle between two periods of the fault, when the cluster is whole.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2
-        wait_us += (calm_us - world.now_us - wait_us) % fault.every // 1000 * 1000
+        until_calm_us = (calm_us - world.now_us - wait_us) % fault.every
+        wait_us += until_calm_us - until_calm_us % MILLISECOND_US
     return f'Call run_for("{show_duration(wait_us)}") first, {healing}'
 
 
@@ -152,4 +152,4 @@ def _last_planned_us(world: World, recording: Recording) -> int:
 
 
 def _whole_seconds(length_us: int) -> int:
-    return math.ceil(length_us / _SECOND_US) * _SECOND_US
+    return math.ceil(length_us / SECOND_US) * SECOND_US
