@@ -78,19 +78,22 @@ def _claims_progress(names: Sequence[str], expect: Expect) -> bool:
 
 def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault]) -> list[Pending]:
     pending = [each for check in simulation.suite.checks for each in check.pending(result.end)]
-    if _awaits_fault(simulation.world, faults):
+    if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
     return pending
 
 
-def _awaits_fault(world: World, faults: Sequence[Fault]) -> bool:
+def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:
     """Whether a fault has yet to begin or end. One that repeats for ever counts only until it has
     begun, because it always has a next beginning, and during each period also an end."""
-    schedule = world.faults
+    world, schedule = simulation.world, simulation.world.faults
     if world.closed or schedule.standbys.is_waiting(world.now_us, None):
         return schedule.is_pending()
     begun = {index for index in schedule.deeds() if _is_endless(faults[index])}
     ends = [each for each in schedule.active if each.planned.index in begun and each.ends_us]
+    # The end of a period does count if it lets a laggard return, whose deadline begins only then.
+    laggards = {node for node, _, _ in simulation.suite.cluster.laggards()}
+    ends = [each for each in ends if laggards.isdisjoint(host.id for host in each.hosts)]
     return schedule.ahead > len(begun) + len(ends)
 
 

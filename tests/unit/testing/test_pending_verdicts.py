@@ -38,6 +38,16 @@ def test_a_laggard_is_pending_only_once_it_can_catch_up():
     advice(c, Advice, "r3 must still catch up")
 
 
+def test_a_laggard_is_pending_while_a_repeating_fault_keeps_it_down():
+    c = after_one_request("ignores", CATCHING_UP)
+    c.fault("crash node=r3 for=2s every=20s")
+    c.submit("b")
+    c.run_for("1s")
+    follow(c, advice(c, Inconclusive, "a fault has yet to begin or end"))
+    with pytest.raises(CheckFailed, match="r3"):
+        c.check()
+
+
 @pytest.mark.parametrize(
     ("flaw", "types", "pending"),
     [
