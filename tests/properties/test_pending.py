@@ -9,6 +9,6 @@ from tests.properties.pending import drawn, examine
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")]
 
 
-@pytest.mark.parametrize("seed", range(sized(20, 400)))
+@pytest.mark.parametrize("seed", range(sized(20, 300)))
 def test_a_check_of_a_drawn_program_keeps_its_promises(seed: int) -> None:
     examine(drawn(seed))

@@ -41,9 +41,11 @@ def test_a_laggard_is_pending_only_once_it_can_catch_up():
 def test_a_laggard_is_pending_while_a_repeating_fault_keeps_it_down():
     c = after_one_request("ignores", CATCHING_UP)
     c.fault("crash node=r3 for=2s every=20s")
-    c.submit("b")
-    c.run_for("1s")
-    follow(c, advice(c, Inconclusive, "a fault has yet to begin or end"))
+    for label in "bcd":  # a single block would be repaired by resent votes
+        c.submit(label)
+        c.run_for("300ms")
+    follow(c, advice(c, Inconclusive, "a fault has yet to begin or end"), heals=False)
+    assert c.heights["r3"] < c.heights["r0"]
     with pytest.raises(CheckFailed, match="r3"):
         c.check()
 
