@@ -95,6 +95,9 @@ class ClusterState:
         self.flapping: tuple[records.FlappingLinks, ...] = ()
         self._started_us: dict[NodeId, int] = {}
         self._fault_changes: dict[tuple[int, int], int] = {}
+        self._idle_faults: dict[int, records.FaultChanged] = {}
+        """The start of each active fault that is ignored because it had no effect when last
+        asked."""
         self.before_change: Final[list[Callable[[int], None]]] = []
         """Called with the time before a wait ends or the live quorums change."""
         self.before_result: Final[list[Callable[[records.Final | Refused], None]]] = []
@@ -411,6 +414,7 @@ class ClusterState:
         self.flapping = record.flapping
 
     def _on_fault(self, record: records.FaultChanged) -> None:
+        self._count_again(record.index)
         if record.kind in CLOCK_FAULTS:
             self.wrong_clocks.update(record.nodes)
         self.faults.pop(record.index, None)
@@ -423,10 +427,18 @@ class ClusterState:
         self._fault_changes[record.index, began_us] = record.at_us
 
     def _on_fault_effects(self, record: records.FaultTouched) -> None:
-        if not record.touched and record.since_us is not None:
+        if record.touched:
+            self._count_again(record.index)
+        elif record.since_us is not None:
             self._fault_changes.pop((record.index, record.since_us), None)
             if self.active_faults.get(record.index) == record.since_us:
-                del self.active_faults[record.index], self.faults[record.index]
+                del self.active_faults[record.index]
+                self._idle_faults[record.index] = self.faults.pop(record.index)
+
+    def _count_again(self, index: int) -> None:
+        """Stop ignoring a fault. A test can judge a run midway, before a fault takes effect."""
+        if start := self._idle_faults.pop(index, None):
+            self._on_fault(start)
 
 
 class ClusterCheck(Check):

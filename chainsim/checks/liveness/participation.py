@@ -241,7 +241,10 @@ class Participation(ClusterCheck):
                 yield Pending(awaited, node, absence.due_us)
 
     def at_end(self, end: RunEnd) -> None:
-        self._diagnosis.statuses = lambda: end.nodes
+        with self._diagnosis.as_of(end):
+            self._judge_end(end)
+
+    def _judge_end(self, end: RunEnd) -> None:
         for node, (absence, voted, seen) in self._absent.items():
             what = f"voted for no block above height {voted}"
             if node not in self._missed:

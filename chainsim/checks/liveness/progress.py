@@ -271,9 +271,12 @@ class Liveness(ClusterCheck):
         return now_us - since_us > bound_us
 
     def at_end(self, end: RunEnd) -> None:
+        with self._diagnosis.as_of(end):
+            self._judge_end(end)
+
+    def _judge_end(self, end: RunEnd) -> None:
         cluster = self.cluster
         self._end_us = cluster.sealed_us or end.at_us
-        self._diagnosis.statuses = lambda: end.nodes
         self._check_deadlines(end.at_us)
         self._timeout_us = self._leader_change_us(end)
         self._flap_us = max((it.last_change_us(end.at_us) for it in cluster.flapping), default=0)
