@@ -313,7 +313,7 @@ class Cluster(MessageRules):
 
         Without names, all checks and the scenario's expectations apply. The run can continue
         afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``, and
-        a claim of progress while anything is pending with ``Inconclusive`` or ``Advice``. A message
+        a claim of progress in an unfinished run with ``Inconclusive`` or ``Advice``. A message
         that a variant holds back without harm gives ``Advice``.
         """
         result, base = self._judge(), self._recording.base
@@ -326,9 +326,9 @@ class Cluster(MessageRules):
                 named_complaints(result, base, names) if names else complaints(result, base.expect)
             )
         self.unmet_limits = unmet_limits(result, base, names)
-        verdict.warn_of_advice(result, names)
         if found:
             raise CheckFailed(verdict.failure(result, found, base), self)
+        verdict.warn_of_advice(result, names)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
         if not names:
             warn_if_missed(result.expectations)

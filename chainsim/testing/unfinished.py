@@ -14,7 +14,7 @@ from chainsim.checks.base import Awaited, Pending
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.named import is_limit
 from chainsim.runs.build import Simulation
-from chainsim.runs.recording import Recording
+from chainsim.runs.recording import Recording, ended
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World
 from chainsim.support.advisories import Advice, Inconclusive, advise
@@ -117,7 +117,7 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
     """A sentence that names the call after which all of ``pending`` has a verdict."""
     if world.closed:
         return "Give each fault an end within the duration of run()"
-    healing = "after healing any fault that stops it"
+    healing = ", after healing any fault that stops it"
     if Pending(Awaited.QUORUM) in pending:
         healing += " (call heal(), and restart() for a validator that stays down)"
     planned_us = _last_planned_us(world, recording) - world.now_us
@@ -129,20 +129,22 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
         within = ""
         if planned_us > _SETTLING_US // 2:
             within = f'within="{show_duration(_whole_seconds(planned_us + _SETTLING_US))}"'
-        return f"Call settle({within}) first, {healing}"
+        return f"Call settle({within}) first{healing}"
     wait_us = max(deadlines, default=0) - world.now_us + 1
     if len(deadlines) < len(pending):
         wait_us = max(wait_us, planned_us + _SETTLING_US)
     wait_us = _whole_seconds(wait_us)
     if endless:
         fault = endless[0]
+        if not any(ended(each, world.now_us + 1) for each in recording.faults):
+            healing = ""  # ``heal()`` would do nothing
         healing += '. Only its own "until" can end a repeating fault'
         # Stop in the middle between two periods of the fault, when the cluster is whole.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2
         until_calm_us = (calm_us - world.now_us - wait_us) % fault.every
         wait_us += until_calm_us - until_calm_us % MILLISECOND_US
-    return f'Call run_for("{show_duration(wait_us)}") first, {healing}'
+    return f'Call run_for("{show_duration(wait_us)}") first{healing}'
 
 
 def _last_planned_us(world: World, recording: Recording) -> int:

@@ -33,7 +33,7 @@ from chainsim.support.text.names import names
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Submitted
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId
 
 TIMEOUTS_PER_VOTER: Final = 25
 """The undeclared bound, in time-outs per member of a quorum. Randomised elections have no worst
@@ -174,11 +174,7 @@ class OpaqueLiveness(Liveness):
                 )
                 self._excused[node] = self.cluster.top - height, reason
 
-    def _must_catch_up(self, node: NodeId, height: Sequence) -> bool:
-        quorum = self._stability.quorum()
-        return not (self._stability.obstacle(quorum, node) or self._lag_excuse(quorum))
-
-    def _between_views(self, end: RunEnd) -> list[NodeId]:
+    def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
         """No rule says when an opaque protocol must have a leader, unless a request waits."""
         return []
 

@@ -18,6 +18,7 @@ from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
+from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.profiles import profile_of
@@ -211,10 +212,12 @@ class Liveness(ClusterCheck):
             yield Pending(Awaited.RESULT, client)
         if not cluster.connectivity.may_decide():
             yield Pending(Awaited.QUORUM)
+        # An impaired link may excuse a validator from its deadline, but its work is still undone.
         for node, height in cluster.behind(end):
-            if self._must_catch_up(node, height):
+            if self._can_catch_up(node, height):
                 yield Pending(Awaited.BLOCK, node)
-        for node in self._between_views(end):
+        quorums = cluster.connectivity.quorums() or (cluster.connectivity.best_effort(),)
+        for node in self._between_views(end, quorums):
             yield Pending(Awaited.VIEW, node)
         for rules in self._rules:
             yield from rules.pending(end)
@@ -353,17 +356,17 @@ class Liveness(ClusterCheck):
         stall = self._diagnosis.stall(stuck, since_us, seen)
         self.fail(since_us, "", seen.height, stall, category)
 
-    def _must_catch_up(self, node: NodeId, height: Sequence) -> bool:
+    def _can_catch_up(self, node: NodeId, height: Sequence) -> bool:
         """Whether a laggard at ``height`` can reach validators that have its next block."""
         connectivity = self.cluster.connectivity
         available_us = self.cluster.available_us(height + 1, connectivity.largest_group())
         return available_us is not None and connectivity.is_reachable(node)
 
-    def _between_views(self, end: RunEnd) -> list[NodeId]:
-        """The members of a live quorum that are changing views, if they are enough to complete the
-        change: once f+1 validators leave a view, all follow (rule 19)."""
+    def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
+        """The members of the last of ``quorums`` that are changing views, if they are enough to
+        complete the change: once f+1 validators leave a view, all follow (rule 19)."""
         connectivity = self.cluster.connectivity
-        for quorum in connectivity.quorums()[-1:]:
+        for quorum in quorums[-1:]:
             nodes = sorted(node for node in quorum.members if not end.nodes[node].active)
             if len(nodes) > connectivity.committee.f:
                 return nodes
@@ -372,10 +375,10 @@ class Liveness(ClusterCheck):
     def _report_stuck_validators(self, end: RunEnd) -> None:
         cluster = self.cluster
         for node, height, since_us in cluster.laggards():
-            if (node, height) not in self._overdue and self._must_catch_up(node, height):
+            if (node, height) not in self._overdue and self._can_catch_up(node, height):
                 wait = Wait(node, height, since_us, end.at_us)
                 self._report(wait, TO_THE_END, self._diagnosis.observe(wait))
-        if nodes := self._between_views(end):
+        if nodes := self._between_views(end, cluster.connectivity.quorums()):
             since_us = max(cluster.validators[node].view_us for node in nodes)
             since = self.context.clock.at(since_us)
             stuck = self.say(

@@ -83,3 +83,52 @@ def test_the_advice_works_where_a_plain_settle_would_time_out(cluster, fault):
     words = advice(c, Inconclusive, "a request is open at dealer-a")
     follow(c, words, heals=False)
     assert verdict(c) == ("silent", "")
+
+
+@pytest.mark.parametrize("fault", ["drop", "hold"])
+def test_view_changes_are_pending_while_a_fault_impairs_every_quorum(fault):
+    c = after_one_request()
+    getattr(c, fault)("new-view")
+    c.change_view()
+    c.run_for("2s")
+    follow(c, advice(c, Advice, "must still enter the newest view"))
+    assert verdict(c) == ("silent", "")
+
+
+@pytest.mark.parametrize("is_healed", [False, True])
+def test_a_raft_laggard_is_pending_although_it_has_no_deadline(cluster, is_healed):
+    c = cluster(protocol="raft")
+    c.submit("a")
+    c.settle()
+    fault = c.isolate("r3") if is_healed else c.hold(to="r3")
+    c.submit("b")
+    c.run_for("3s")
+    if is_healed:
+        assert verdict(c) == ("silent", "")
+        fault.heal()
+    follow(c, advice(c, Advice, "r3 must still catch up"))
+    assert verdict(c) == ("silent", "")
+
+
+def test_a_failing_check_gives_no_advice_to_ignore_a_discarded_message(recwarn):
+    c = after_one_request("discards", ("checkpoint",))
+    for label in "bcd":
+        c.submit(label)
+        c.settle()
+    c.run_for("3s")
+    advice(c, Advice, "ignore this warning")
+    with pytest.raises(CheckFailed):
+        c.check("liveness", "longest outage < 0s")
+    assert [each for each in recwarn if each.category is Advice] == []
+
+
+def test_the_advice_names_heal_only_if_it_can_end_a_fault():
+    c = after_one_request()
+    c.fault("partition r0,r1 r2,r3 for=2s every=3s")
+    c.run_for("500ms")
+    words = advice(c, Inconclusive, "lack a quorum")
+    assert "heal" not in words
+    follow(c, words, heals=False)
+    assert verdict(c) == ("silent", "")
+    c.crash("r1", "r2")
+    advice(c, Inconclusive, r"call heal\(\)")
