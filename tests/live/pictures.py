@@ -46,12 +46,12 @@ class Shot(NamedTuple):
 
 
 PAY_ACROSS_A_SPLIT = (
-    (" g6\r", ("PAUSED", ":06.000000")),
+    (" g6\r", ("PAUSED", ":06.000")),
     (":pay 250000 USD from bank-a to bank-b\r", ("due at", "q quit")),
-    ("g9\r", (":09.000000", "bank-b: ✓ final in block")),
+    ("g9\r", (":09.000", "bank-b: ✓ final in block")),
     (":partit\tmin\t,cen\t/exchange-a,exchange-b\r", ("partition of", "q quit")),
     (":pay 10 oz GOLD from bank-b to bank-a\r", ("due at",)),
-    ("g16\r", (":16.000000", "bank-a: WAITING since")),
+    ("g16\r", (":16.000", "bank-a: WAITING since")),
 )
 """In the market of ``chainsim run --live``: pays, splits the network, and pays again."""
 
@@ -61,9 +61,9 @@ SHOTS = (
         (120, 36),
         ("run", "programme", "--fault", "crash node=primary at=20s for=10s", "--live"),
         (
-            (" g33\r", ("PAUSED", ":33.000000")),
+            (" g33\r", ("PAUSED", ":33.000")),
             (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
-            ("g38\r", (":38.000000", "Exchange B is Byzantine")),
+            ("g38\r", (":38.000", "Exchange B is Byzantine")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run programme --live: the leader has crashed, and now Exchange B cheats",
@@ -81,9 +81,9 @@ SHOTS = (
         ("run", "sovereign-week", "--live"),
         (
             (" ", ("PAUSED",)),
-            ("g2021-03-04T15:00\r", ("PAUSED", "15:00:00.000000")),
+            ("g2021-03-04T15:00\r", ("PAUSED", "15:00:00.000")),
             ("\tf2", ("crash of Karachi",)),
-            ("g+1h\r", ("PAUSED", "16:00:00.000000", "WAITING")),
+            ("g+1h\r", ("PAUSED", "16:00:00.000", "WAITING")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run sovereign-week --live: Karachi is down",

@@ -131,7 +131,7 @@ def test_typed_payments_and_a_split_survive_rewinding_and_saving(
         person.press("r")
         assert re.search(r"bank-b#\d+ .*GOLD", person.sees(f"Block {height} ([ ]"))
         person.press("g12\r")
-        person.sees(":12.000000", "bank-a: WAITING since")
+        person.sees(":12.000", "bank-a: WAITING since")
         person.press("w")
         person.sees("wrote sandbox-live.toml", "q quit")
     saved = chainsim("run", "./sandbox-live.toml", "--json")
@@ -233,11 +233,11 @@ def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
     assert chainsim("run", "./small.toml").returncode == 0
     arguments = (*CHAINSIM, "replay", "@last", "--live")
     with Person(tmp_path, *arguments, "--at", "3s", size=(120, 40)) as person:
-        person.sees("replay of small", "PAUSED", "3.000000 of", "equal to the recording so far")
+        person.sees("replay of small", "PAUSED", "3.000 of", "equal to the recording so far")
         person.press("p")
-        person.sees("replay of small", "PAUSED", "2.", unless=("3.000000 of",))
+        person.sees("replay of small", "PAUSED", "2.", unless=("3.000 of",))
         person.press("g", "0.5\r")
-        person.sees("0.500000 of", "block 3 ", "equal to the recording so far")
+        person.sees("0.500 of", "block 3 ", "equal to the recording so far")
         person.press("c")
         person.sees("a replay accepts no faults")
         person.press("g", "20\r")
@@ -346,9 +346,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees(
-            "PAUSED", "1.500000 of", "x v0 down", "#####", "v0 is down", "+ money -", "SAFE"
-        )
+        person.sees("PAUSED", "1.500 of", "x v0 down", "#####", "v0 is down", "+ money -", "SAFE")
         assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves

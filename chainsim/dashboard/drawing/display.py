@@ -299,6 +299,7 @@ class Display:
             properties=properties(run),
             service=service,
             faults=self._collector.faults(run),
+            shortfalls=self._collector.shortfalls(run),
             reading=reading,
             figures=reading.rows(service),
             now_us=run.now_us,

@@ -13,8 +13,10 @@ from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.dashboard.model.probe import Probe
 from chainsim.dashboard.model.readings import Reading
 from chainsim.results.figures.highlights.fault_lines import fault_periods
+from chainsim.results.figures.money.shortfalls import shortfalls_of
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.nodes import FaultLine
+from chainsim.results.values.reserves import Shortfall
 
 
 class Collector:
@@ -31,6 +33,8 @@ class Collector:
         self._fork_of: tuple[int, ...] = ()
         self._faults: tuple[FaultLine, ...] = ()
         self._faults_of: object = None
+        self._shortfalls: tuple[Shortfall, ...] = ()
+        self._shortfalls_of: object = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -88,6 +92,18 @@ class Collector:
             self._faults = fault_periods(measurement.requests(run.now_us)) if ends_us else ()
             self._faults_of = key
         return self._faults
+
+    def shortfalls(self, run: LiveRun) -> tuple[Shortfall, ...]:
+        """The vaults' shortfalls as the summary finds them. That reads the whole chain, so it is
+        repeated only after a statement that may begin or end one."""
+        model, measurement = run.model, run.simulation.measurement
+        if model.doubted and self._shortfalls_of != (run.executions, model.doubted):
+            blocks = map(measurement.forks.tree.chain.at, range(1, model.height + 1))
+            chain = list(filter(None, blocks))
+            rows, units = measurement.requests(run.now_us).rows, model.subjects.units.series
+            self._shortfalls = shortfalls_of(chain, rows, units, run.scenario.expect.receipts) or ()
+            self._shortfalls_of = run.executions, model.doubted
+        return self._shortfalls if model.doubted else ()
 
     def market(self, run: LiveRun) -> MarketReader:
         # Each execution of the run has its own log, and so has each branch that its chain takes.

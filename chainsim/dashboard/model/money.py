@@ -128,12 +128,6 @@ class LedgerStatus(msgspec.Struct, frozen=True):
         number = f"{scale.number(minor)} {scale.multiple}".rstrip()
         return f"+{number}" if minor > 0 else number
 
-    @property
-    def coupons_due(self) -> int:
-        """Number of series with a coupon that is due today or overdue."""
-        day = self.day
-        return sum(1 for each in self.series if day and each.pays is not None and each.pays <= day)
-
 
 def ledger_status(
     ledger: Ledger | None, assets: Iterable[str], before: LedgerStatus

@@ -34,6 +34,7 @@ from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.outcome import Tone
+from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.service.voters import Voters
 from chainsim.results.wording.branches import Name
@@ -97,6 +98,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     service: Service
     faults: tuple[FaultLine, ...] = ()
     """The periods of the faults so far, which say whether a request has met them."""
+    shortfalls: tuple[Shortfall, ...] = ()
     reading: Reading
     figures: dict[str, list[Measured]]
     """The figures to show, keyed by the name of their dashboard row."""
@@ -351,6 +353,9 @@ def statements(result: RunResult) -> list[Statement]:
         (*verdict.failures(result), *harms.money(result), *phrases, *verdict.proof(result))
     )
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
+    # The brief wording takes the tone's colour, and so must say why it isn't green.
+    if outcome.tone == "warning" and concerns and not outcome.violated:
+        conclusion += ", but a warning"
     return [
         Statement("RESULT", outcome.tone, first, f"{conclusion}, exit {code}"),
         *(Statement("", outcome.tone, it) for it in rest),

@@ -21,6 +21,7 @@ from chainsim.results.figures.highlights.permissions import (
     licence_steps,
     reconfigurations,
 )
+from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES
 from chainsim.results.history.request_log import RequestLog, refusals_in
 from chainsim.results.history.run_history import ViewChange
 from chainsim.support.text.amounts import Units
@@ -43,6 +44,7 @@ from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
 
+HALTS: Final = {"SERIES_HALT": "halted", "SERIES_RESUME": "resumed"}
 LOG_KEPT: Final = 4_000
 """Number of recent records that the event filter can search."""
 NEWS_KEPT: Final = 1_000
@@ -80,7 +82,9 @@ class ViewModel:
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.receipts: Final[deque[notices.Business]] = deque(maxlen=NEWS_KEPT)
         self.milestones: Final[list[Accused | notices.Notice]] = []
-        """The first proof against each validator, and the changes of the validator set."""
+        """The first proof against each validator, changes of the validator set, and halts."""
+        self.doubted: Sequence = 0
+        """The last block with a statement of stock, once any may have told of a shortfall."""
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -195,6 +199,7 @@ class ViewModel:
             self.subjects.learn_block(block)
             self._keep_receipts(record.at_us, block)
             self._announce_licences(record.at_us, block)
+            self._follow_tokens(record.at_us, block)
             if name := highlights.of_block(block, self.money.issued):
                 self._highlight(record.at_us, name)
         row = BlockRow(
@@ -209,6 +214,16 @@ class ViewModel:
         )
         self.blocks.append(row)
         self._log(record)
+
+    def _follow_tokens(self, at_us: int, block: Block) -> None:
+        for receipt in block.receipts:
+            if receipt.type in HALTS and receipt.code == OK:
+                text = f"{dict(receipt.data)['series']} {HALTS[receipt.type]}"
+                self.milestones.append(notices.Notice(at_us, "", text))
+            # An attestation that the ledger accepts covers the supply.
+            is_covered = (receipt.type, receipt.code) == ("VAULT_ATTEST", OK)
+            if receipt.type in STATEMENT_TYPES and (self.doubted or not is_covered):
+                self.doubted = self.height
 
     def _keep_receipts(self, at_us: int, block: Block) -> None:
         for receipt in all_receipts(block):

@@ -41,6 +41,8 @@ class Flow(Enum):
     IDLE = auto()
     WAITING = auto()
     """A request has waited throughout the recent time, and none became final."""
+    RESUMED = auto()
+    """An outage has ended within the recent time."""
     OVERLOADED = auto()
     STALLED = auto()
     """A request waits in an outage, or has outlasted the request time-out without any block."""
@@ -191,6 +193,8 @@ def speed_of(scene: Scene) -> Speed:
         flow = Flow.OVERLOADED
     elif dry_us >= RECENT_US:
         flow = Flow.WAITING
+    elif any(each.is_over and now_us - each.until_us < RECENT_US for each in scene.outages[-1:]):
+        flow = Flow.RESUMED
     else:
         flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE
     return Speed(flow, wait_us, dry_us)

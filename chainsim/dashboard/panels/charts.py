@@ -12,6 +12,7 @@ from chainsim.dashboard.panels.lanes import UNABLE, Columns, band
 from chainsim.dashboard.panels.palette import SHADES
 from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis
+from chainsim.dashboard.sentences.wording import short_wait
 from chainsim.support.text.quantities import long_duration, per_second
 from scenarios.values.units import HOUR_US
 
@@ -30,8 +31,8 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
     heat = _bars(waits_us, height // 2, "heat", MIN_WAIT_SCALE_US)
     rows = []
     for titles, peak, bars in (
-        (("final requests", "final"), rate, flow),
-        (("wait for finality", "wait"), long_duration(max(waits_us)), heat),
+        (("final per second", "final"), rate, flow),
+        (("wait for finality", "wait"), short_wait(max(waits_us)), heat),
     ):
         label = row(
             cells(f"   {fitting(titles, columns.name - 4)}", columns.name),
@@ -40,8 +41,9 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
         )
         for line in bars:
             joined = ((glyph * len(list(same)), style) for (glyph, style), same in groupby(line))
-            rows.append(row(*label, " " * (columns.lane - axis.columns), *joined))
-            label = row(" " * columns.labels)
+            # The label stands at the foot, where even the lowest bars are.
+            head = label if line is bars[-1] else row(" " * columns.labels)
+            rows.append(row(*head, " " * (columns.lane - axis.columns), *joined))
     return rows
 
 

@@ -64,11 +64,11 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
     """The hints of the current view, the most useful first."""
     tab = scene.info.tab_after(scene.tab)
     first = {"?": "help", "tab": tab, ":": "command", "space": "pause", "f": "faults"}
-    hints = first | dict(HINTS)
+    hints = ({"?": "help", "tab": tab} if scene.tab == "consensus" else first) | dict(HINTS)
+    if scene.mode == "PAUSED":
+        hints["space"] = "play"
     if scene.shows_market:
         return [hint for hint in hints.items() if hint[0] not in MARKET_LACKS]
-    if scene.tab == "consensus":
-        return [HINTS[0], ("tab", tab), *HINTS[1:]]
     return list(hints.items())
 
 
@@ -127,7 +127,7 @@ def _result(scene: Scene, width: int) -> Row:
             _, style = TONES[tone]
             # The whole text may take half of a wide row.
             is_brief = brief and len(text) > width // 2
-            words = fitting([brief if is_brief else text], width - len(label) - 3)
+            words = fitting([brief if is_brief else text], width - len(label) - 4)
             return row(span(f" {label.lower()}: ", "dim"), span(f"{words} ", style))
     return ()
 

@@ -43,7 +43,8 @@ def header(scene: Scene, width: int) -> Row:
     state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
     if mode == "running":
         state = scene.stretch or f"{state} {scene.speed}"
-    time = row(span(stamp(info.clock, scene.now_us, 6 if mode == "PAUSED" else 3), "strong"))
+    is_close_up = mode == "PAUSED" and (scene.zoom_us or scene.tab == "consensus")
+    time = row(span(stamp(info.clock, scene.now_us, 6 if is_close_up else 3), "strong"))
     if not info.clock.is_real:
         time += row(span(f" of {info.duration_us // 1_000_000} s", "dim"))
     right = row(" ", *time, "  ", span(f" {MARKS[mode]} {state} ", "selected"), " ")

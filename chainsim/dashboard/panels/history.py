@@ -6,7 +6,9 @@ from collections import defaultdict
 from collections.abc import Iterator
 from enum import IntEnum, auto
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import NamedTuple
+
+from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
@@ -20,16 +22,15 @@ from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.figures.highlights.fault_lines import until_restarts
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US
-from chainsim.support.text.quantities import long_duration
+from chainsim.support.text.quantities import long_duration, ppm_percent
 from chainsim.trace.records import Accused
 from scenarios.values.units import CLOCK_DAY_US
-
-MAX_LINES: Final = 3
 
 
 class Rank(IntEnum):
     """The order in which entries get the rows of the first page."""
 
+    FORK = auto()
     ACTIVE = auto()
     FAULT = auto()
     OUTAGE = auto()
@@ -47,24 +48,26 @@ class Entry(NamedTuple):
     mark: Span
     text: str
     length: str = ""
+    brief: str = ""
+    """A shorter wording for when rows are short. It counts names, and keeps what happened."""
+    weight: int = 0
+    """Within a rank, a heavier entry comes first, and then a later one."""
 
 
 def history(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws a page of the history in the order of time. The first page has what still lasts, and
-    then the latest faults."""
+    """Draws a page of the history in the order of time. The first page has a fork, the faults
+    that still last, the latest other faults, and then overloads and the longest outages."""
     entries = [*_faults(scene), *_service(scene), *_changes(scene), *_money(scene)]
-    # Of the planned faults, the next matters most.
-    entries.sort(
-        key=lambda each: (each.rank, each.at_us * (1 if each.rank is Rank.PLANNED else -1))
-    )
+    entries.sort(key=lambda each: (each.rank, -each.weight, -each.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
     used = 0
     # Later pages are worded only if the user turns to them.
     for place, entry in enumerate(entries):
-        # An entry is cut before it would push a fault or an outage off the first page.
+        # Names give way before they would push a fault or an outage off the first page.
         later = sum(each.rank <= Rank.OUTAGE for each in entries[place + 1 : place + height])
-        spare = MAX_LINES if pages[1:] else height - 1 - used - later
-        rows = _rows(scene, entry, width, max(1, min(spare, MAX_LINES, height - 1)))
+        rows = _rows(scene, entry, entry.text, width, height - 1)
+        if entry.brief and not pages[1:] and used + len(rows) + later >= height:
+            rows = min(rows, _rows(scene, entry, entry.brief, width, height - 1), key=len)
         if used + len(rows) >= height:
             if len(pages) > scene.history_page:
                 break
@@ -79,22 +82,25 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     page.sort(key=lambda each: (each[0].rank is Rank.PLANNED, each[0].at_us, each[0].rank))
     lines = [line for _, rows in page for line in rows]
     title = rule(row(span(" history ", "title")), hint, width)
-    return [title, *(lines or [row(span(" no fault and no outage so far", "dim"))])]
+    nothing = " no fault and no outage" + " so far" * (scene.mode != "OVER")
+    return [title, *(lines or [row(span(nothing, "dim"))])]
 
 
-def _rows(scene: Scene, entry: Entry, width: int, max_lines: int) -> list[Row]:
+def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> list[Row]:
+    """Wraps a wording of an entry, with the length after its end. What is over is dim."""
     time = "" if entry.at_us == NEVER_US else time_words(scene, entry.at_us)
     # In a run of days, a time may have its day.
-    head = f" {time:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
-    style = "dim" if entry.rank >= Rank.MONEY else ""
-    length = row(span(f" {entry.length} ", "dim")) if entry.length else ()
+    label = "money" if entry.rank is Rank.MONEY else time
+    head = f" {label:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
+    style = "" if entry.rank is Rank.FORK or entry.length == _lasting(scene) else "dim"
     space = width - len(head) - 3
-    # Only the first line leaves room for the length.
-    first = wrapped(entry.text, space - (len(entry.length) + 1) * bool(length), len(entry.text))
-    rest = wrapped(" ".join(first[1:]), space, max_lines - 1)
-    text = first[0] if max_lines > 1 else entry.text
-    line = spread(row(span(head, "dim"), entry.mark, " ", span(text, style)), length, width)
-    return [line, *(row(" " * (len(head) + 2), span(text, style)) for text in rest)]
+    lines = wrapped(text, space, max(1, max_lines))
+    if entry.length and cell_len(f"{lines[-1]} {entry.length}") > space and len(lines) < max_lines:
+        lines.append("")
+    rows = [row(span(head, "dim"), entry.mark, " ", span(lines[0], style))]
+    rows += (row(" " * (len(head) + 2), span(line, style)) for line in lines[1:])
+    length = row(span(f" {entry.length} ", "dim")) if entry.length else ()
+    return [*rows[:-1], spread(rows[-1], length, width)]
 
 
 def _lasting(scene: Scene) -> str:
@@ -107,6 +113,7 @@ def _faults(scene: Scene) -> Iterator[Entry]:
     for line in scene.model.history.faults:
         if line.began:
             periods[line.index].extend(until_restarts(line, scene.model.history))
+    diverged = {node.id for node in scene.probe.nodes if node.diverged or scene.has_halted(node)}
     for index, fault in enumerate(scene.info.faults):
         own, mark = periods[index], IMPAIRED
         if fault.behaviour:
@@ -115,42 +122,53 @@ def _faults(scene: Scene) -> Iterator[Entry]:
             mark = APART if fault.kind in ("partition", "isolate") else UNABLE
         if not own:
             if scene.mode != "OVER":
-                text = f"planned: {fault_phrase(scene, index, ())}"
-                yield Entry(fault.from_us or NEVER_US, Rank.PLANNED, (mark[0], "dim"), text)
+                text = f"planned: {fault_phrase(scene, index, (), brief=False)}"
+                at_us = fault.from_us or NEVER_US  # the next one matters most
+                yield Entry(at_us, Rank.PLANNED, (mark[0], "dim"), text, weight=-at_us)
             continue
         rank, length = Rank.FAULT, ""
+        # A software bug strikes once, but lasts while its validator has a wrong state.
+        lasts = fault.kind == "diverge" and not diverged.isdisjoint(own[-1].nodes)
         # A change that is proposed takes effect later, and the trace says so only at the run's end.
         is_known = scene.mode == "OVER" or fault.kind not in EVENTS
         if is_known and all(line.no_effect for line in own):
             length = "no effect"
-        elif fault.kind in EVENTS:
+        elif fault.kind in EVENTS and not lasts:
             pass
-        elif any(line.until_us is None for line in own):
+        elif lasts or any(line.until_us is None for line in own):
             rank, length = Rank.ACTIVE, _lasting(scene)
         elif (count := len({line.from_us for line in own})) > 1:
             length = f"{count:,} times"
         elif length_us := max(line.until_us or 0 for line in own) - own[0].from_us:
             length = long_duration(length_us)
-        yield Entry(own[0].from_us, rank, mark, fault_phrase(scene, index, own), length)
+        text, brief = (fault_phrase(scene, index, own, brief=each) for each in (False, True))
+        yield Entry(own[0].from_us, rank, mark, text, length, brief)
 
 
 def _service(scene: Scene) -> Iterator[Entry]:
-    """Yields the outages, the overloads and the fork."""
+    """Yields the outages, the overloads, the shortfalls of vaults and the fork."""
     for outage in scene.outages:
         length = long_duration(outage.length_us) if outage.is_over else _lasting(scene)
-        yield Entry(outage.from_us, Rank.OUTAGE, ("•", "bad"), "service stopped", length)
+        text = "stopped: quorum lost" if outage.origin.state == "no-quorum" else "service stopped"
+        weight = outage.length_us if outage.is_over else NEVER_US
+        yield Entry(outage.from_us, Rank.OUTAGE, ("•", "bad"), text, length, weight=weight)
     for from_us, until_us in scene.service.spans("saturated"):
         is_over = until_us < scene.service.length_us
         length = long_duration(until_us - from_us) if is_over else _lasting(scene)
-        yield Entry(from_us, Rank.OUTAGE, ("•", "warn"), "overloaded", length)
+        yield Entry(from_us, Rank.OUTAGE, ("•", "warn"), "overloaded", length, weight=NEVER_US)
+    for short in scene.shortfalls:
+        name = f"{short.lowest.stock.asset} shortfall"
+        rank, length = (Rank.FAULT, "") if short.is_over else (Rank.ACTIVE, _lasting(scene))
+        if short.from_us and short.until_us:
+            length = long_duration(short.until_us - short.from_us)
+        text = f"{name}, at worst {ppm_percent(short.lowest.backed_ppm)} backed"
+        yield Entry(short.from_us or NEVER_US, rank, ("•", "warn"), text, length, name)
     if fork := scene.fork:
-        yield Entry(
-            fork.at_us, Rank.OUTAGE, ("•", "bad"), f"ledger forked at block {fork.height:,}"
-        )
+        yield Entry(fork.at_us, Rank.FORK, ("•", "bad"), f"ledger forked at block {fork.height:,}")
 
 
 def _changes(scene: Scene) -> Iterator[Entry]:
-    """Yields the takeovers, the proofs of guilt, and the changes of members and licences."""
+    """Yields the takeovers, proofs of guilt, changes of members, and halts of tokens."""
     name = scene.info.name
     # With rounds, every block has another leader.
     if not scene.info.protocol.rounds:
@@ -171,14 +189,15 @@ def _money(scene: Scene) -> Iterator[Entry]:
         return
     market, units = scene.market, scene.model.subjects.units
     for line in market.money.totals:
-        sums = {"failed": market.standing["failed"][line.asset]}
+        asset = line.asset
+        sums = [(" failed", " failed", market.standing["failed"][asset])]
         if market.is_late:
-            sums["settled late"] = line.late
+            sums.append((" settled late", " settled late", line.late))
         if market.is_delayed:
-            sums[f"delayed ≤ {long_duration(line.longest_delay_us)}"] = line.delayed
-        for label, part in sums.items():
+            # A deal has several transactions, so its delay may exceed the longest wait for one.
+            delay = f" delayed ≤ {long_duration(line.longest_delay_us)}"
+            sums.append((f" has settled; whole deals were{delay}", delay, line.delayed))
+        for label, brief, part in sums:
             if part:
-                amount = "at least " * bool(part.unknown) + short_amount(
-                    part.value, line.asset, units
-                )
-                yield Entry(NEVER_US, Rank.MONEY, ("$", "dim"), f"{amount} {label}")
+                value = "at least " * bool(part.unknown) + short_amount(part.value, asset, units)
+                yield Entry(NEVER_US, Rank.MONEY, span(" "), value + label, brief=value + brief)

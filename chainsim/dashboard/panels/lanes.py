@@ -88,7 +88,7 @@ MAX_STATE_CELLS: Final = 24
 def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
     """Draws the title, ``height`` rows of validators, and the time axis, which counts the rest."""
     nodes = scene.probe.nodes
-    statuses = {node.id: status_of(scene, node, columns.state - 1) for node in nodes}
+    statuses = {node.id: _beside_lane(scene, node, columns.state - 1) for node in nodes}
     selected = scene.info.ids[scene.selected]
 
     def rank(node: NodeId) -> tuple[bool, bool, int, bool]:
@@ -100,10 +100,11 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
     rows = []
     for node in (node for node in nodes if node.id in shown):
         name, status = scene.info.name(node.id), statuses.pop(node.id)
+        leads = node.id == scene.leader and node.id not in scene.absent
         rows.append(
             row(
                 span("▸" if node.id == selected else " ", "strong"),
-                span("★ " if node.id == scene.leader else "  ", "lead"),
+                span("★ " if leads else "  ", "lead"),
                 span(f"{cells(name, columns.name - 4)} ", "strong" if node.id == selected else ""),
                 span(cells(status.words, columns.state), status.style),
                 span(f"{node.executed}  ".rjust(columns.height) if columns.height else "", "dim"),
@@ -136,12 +137,21 @@ def _rest(statuses: Sequence[Status], width: int) -> Row:
     counts = Counter(statuses).most_common()
     # A trouble must not be the part that is cut off.
     counts.sort(key=lambda each: each[0].style == "dim")
-    parts = [f"{n} {(status.plural if n > 1 else '') or status.words}" for status, n in counts]
+    words = [(n, (status.plural if n > 1 else "") or status.words) for status, n in counts]
+    head, parts = f"{len(statuses)} more: ", [f"{n} {state}" for n, state in words]
     if len(counts) == 1:
-        parts = [statuses[0].words]
-    head = f"{len(statuses)} more: "
+        head, parts = f"{len(statuses)} more ", [words[0][1]]
     text = fitting([", ".join(parts)], width - len(head) - 4)
     return row(span(" ↓ ", "key"), head, span(f"{text} ", counts[0][0].style))
+
+
+def _beside_lane(scene: Scene, node: NodeProbe, width: int) -> Status:
+    """The status for a row with a lane, whose band already names the side of a split."""
+    trouble = scene.troubles.get(node.id)
+    if trouble and trouble.mark.state is LaneState.SIDE:
+        is_majority = 2 * trouble.mark.size > scene.margin.n
+        return Status("without quorum" if is_majority else "cut off", _hue(trouble.mark))
+    return status_of(scene, node, width)
 
 
 def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
@@ -189,7 +199,8 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
 
 def _hue(mark: Mark) -> str:
     if mark.state in (LaneState.SIDE, LaneState.BRANCH):
-        return SIDE_HUES[mark.side % len(SIDE_HUES)]
+        # The largest side comes first, and leaves the warning colour to the minority.
+        return SIDE_HUES[(mark.side + (mark.state is LaneState.SIDE)) % len(SIDE_HUES)]
     return LOOKS[mark.state][1]
 
 

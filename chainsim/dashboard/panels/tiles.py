@@ -13,9 +13,9 @@ from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
 from chainsim.dashboard.sentences.health import causes
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
-from chainsim.dashboard.sentences.wording import short_amount
+from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.window import may_hide_stop
-from chainsim.support.text.quantities import long_duration, plural, ppm_percent
+from chainsim.support.text.quantities import plural, ppm_percent
 
 TITLES: Final = ("network", "quorum", "money", "speed")
 HUES: Final = {
@@ -27,6 +27,7 @@ HUES: Final = {
     Flow.FLOWING: "ok",
     Flow.IDLE: "",
     Flow.WAITING: "warn",
+    Flow.RESUMED: "warn",
     Flow.OVERLOADED: "warn",
     Flow.STALLED: "fail",
     Flow.ENDED: "",
@@ -104,6 +105,8 @@ def _network(scene: Scene) -> Tile:
     health, since_us = vitals.network_of(scene)
     time = time_words(scene, since_us)
     figures = [f"at block {scene.fork.height:,}"] if scene.fork else [f"since {time}", time]
+    if health is Health.DEGRADED:  # earlier troubles that are over don't count
+        figures = [f"cause since {time}", f"cause at {time}", f"cause {time}", time]
     if not since_us:
         figures = ["from the start"]
     uptime = ""
@@ -115,19 +118,18 @@ def _network(scene: Scene) -> Tile:
 
 def _quorum(scene: Scene) -> Tile:
     quorum, margin = vitals.quorum_of(scene), scene.margin
-    kind = "vote"
-    if quorum.has_unreliable:
-        kind = "honest" if any(node.byzantine for node in scene.voting) else "reliable"
-    figures = [
-        f"{quorum.voting} {kind}, need {quorum.needed}",
-        f"{quorum.voting}, need {quorum.needed}",
-    ]
+    kinds = [" vote"]
+    if quorum.has_unreliable:  # A validator that is only down is honest too, but is not counted.
+        kinds = [" honest voting"] * any(node.byzantine for node in scene.voting) + [" usable"]
+    figures = [f"{quorum.voting}{kind}, need {quorum.needed}" for kind in (*kinds, "")]
     word, hue = (f"{quorum.spare} SPARE", "ok") if quorum.spare > 0 else ("NO SPARE", "warn")
     aside = f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
     if margin.more == 1:
         aside = "1 more failure halts it"
         if not margin.anyone:
             aside = f"it needs {names_of(scene, margin.critical)}"
+    if scene.fork:
+        hue, aside = "", "votes don't mend a fork"
     if quorum.spare < 0:
         word, hue, aside = "LOST", "fail", "a new leader restores it"
     if margin.halted:
@@ -156,7 +158,8 @@ def _money(scene: Scene) -> Tile:
         figure = aside if broken else "the books are wrong"
         if scene.fork:
             count = len(scene.fork.differences.balances) if scene.fork.differences else 0
-            figure = f"{count:,} balances differ" if count > 1 else "the ledger forked"
+            figure = "two ledgers exist" if scene.fork.ledgers == 2 else "the ledger forked"
+            figure = f"{count:,} balances differ" if count > 1 else figure
         return Tile("NOT SAFE", "fail", [figure], aside)
     if safety.short:
         token = safety.short[0]
@@ -183,18 +186,16 @@ def _harm(scene: Scene) -> tuple[list[str], str]:
             figures = [f"{plural(count, 'deal')} {label}"]
             if not any(part.unknown for part in sums.values()):
                 units = scene.model.subjects.units
-                amounts = (short_amount(part.value, asset, units) for asset, part in sums.items())
-                value = " + ".join(amounts)
-                if state == "held":  # this word is shorter
-                    figures.insert(0, f"{value} waits")
-                figures.insert(0, f"{value} {label}")
+                for worded in (whole_amount, short_amount):
+                    amounts = (worded(part.value, asset, units) for asset, part in sums.items())
+                    figures.insert(0, f"{' + '.join(amounts)} {label}")
             return figures, style
     return ["nothing overdue"], ""
 
 
 def _speed(scene: Scene) -> Tile:
     speed, blocks = vitals.speed_of(scene), scene.model.blocks
-    wait = long_duration(speed.wait_us)
+    wait = short_wait(speed.wait_us)
     figures = [f"wait {wait}", wait] if speed.wait_us else ["no request waits", "no request"]
     aside = f"last block {waited(scene, blocks[-1].at_us)} ago" if blocks else "no block yet"
     return Tile(speed.flow.name, HUES[speed.flow], figures, aside)

@@ -60,7 +60,7 @@ def _cap(scene: Scene, width: int) -> Row:
     return row(
         " ",
         *(span("■", f"meter.{cell * SHADES // METER_CELLS}") for cell in range(full)),
-        span("□" * (METER_CELLS - full), "empty"),
+        span("·" * (METER_CELLS - full), "empty"),
         f" {short_number(used.minor, used.asset, units)}",
         span(f" of {short_amount(cap.minor, cap.asset, units)} ", "dim"),
     )
@@ -71,10 +71,11 @@ def _table(scene: Scene, width: int) -> list[Row]:
     table = []
     groups = scene.register.groups
     for name in sorted(groups, key=lambda name: not _trouble(groups[name])):
-        _, outstanding, share, *others = figures_of(scene, name, groups[name])
+        _, outstanding, _, *others = figures_of(scene, name, groups[name])
         line = [span(name, "lead"), span(outstanding)]
-        if scene.register.programme.cap:
-            line.append(span(share, "dim"))
+        if cap := scene.register.programme.cap:
+            used = sum(token.cap_used.minor for token in groups[name] if token.cap_used)
+            line.append(span(f"{100 * used / cap.minor:.1f} %" if cap.minor else "-", "dim"))
         if width >= WIDE:
             line += map(span, others)
         if trouble := _trouble(groups[name]):
@@ -119,7 +120,7 @@ def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
         yield row(span(f" branch {branch.name}  ", hues[branch.name]), holders)
     finding = "The blocks don't show which balances differ."
     if differences:
-        finding = f"No balance differs as of block {differences.height:,}."
+        finding = f"The blocks differ, though no balance does as of block {differences.height:,}."
     yield from (row(span(f" {line}", "dim")) for line in wrapped(finding, width - 2, 2))
 
 

@@ -110,7 +110,8 @@ def impairment(fault: Fault) -> Names:
         case Link(loss=int(loss)) if loss and not fault.node:  # it spares some links of its nodes
             if loss == PPM:
                 return "some links cut", "links cut"
-            return f"{percent(loss, PPM)} lost on some links", "lossy links"
+            way = "some" if fault.to and fault.from_ else "incoming" if fault.to else "outgoing"
+            return f"{percent(loss, PPM)} of {way} messages lost", "lossy links"
         case Link(loss=int(loss)) if loss:
             return f"{percent(loss, PPM)} of messages lost", f"{percent(loss, PPM)} lost"
         case Link(latency=int(latency_us)) if latency_us and fault.node:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -13,6 +13,8 @@ from chainsim.report.wording.network.faults import as_done, deed_of
 from chainsim.results.figures.highlights.fault_lines import sides_of
 from chainsim.results.values.nodes import FaultLine
 from chainsim.support.text.prose import single_spaced
+from chainsim.support.text.quantities import plural
+from scenarios.faults import traits_of
 from scenarios.faults.clock import ClockFault
 from scenarios.faults.disk import Full, SlowFsync
 from scenarios.faults.network import Clog, Link, Mangle, Partition
@@ -24,18 +26,30 @@ class _LabelNames(FaultNames):
 
     VERBS = ("", "")
 
+    is_counted = False
+    """Whether several nodes are counted instead of named: ``3 validators down``."""
+
+    def of(self, nodes: Iterable[str]) -> str:
+        own = list(dict.fromkeys(nodes))
+        if own[1:] and (self.is_counted or self._members == set(own)):
+            return plural(len(own), "validator" if self.are_validators(own) else "node")
+        return super().of(own)
+
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         sides = sorted(fault.groups, key=len)
         if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):  # no side is "the others"
             return f"network split: {' | '.join(map(self.of, sides))}"
+        if self.is_counted and (hit := sides[0] if sides else fault.nodes)[1:]:
+            template = (template or traits_of(fault.kind).PHRASE).replace("{who}", self.of(hit))
         return single_spaced(super().fault(fault, template))
 
 
-def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
-    """The phrase for all ``periods`` of a fault; a fault without any is still planned. A Byzantine
-    fault is named by its behaviour until its first act."""
+def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brief: bool) -> str:
+    """The phrase for all ``periods`` of a fault; a fault without any is still planned. A ``brief``
+    one counts its nodes."""
     info, fault = scene.info, scene.scenario.faults[index]
     names = _LabelNames(info.ids, {"primary": "the leader", **info.parties})
+    names.is_counted = brief
     targets = tuple(fault.selectors())
     hit = tuple(dict.fromkeys(node for period in periods for node in period.nodes)) or targets
     line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
@@ -52,7 +66,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
         if any(period.until_us is None for period in periods):  # the trace has them only later
             deeds += scene.probe.deeds.get(index, ())
         if not any(each.counts for each in deeds):
-            return names.fault(line, "{who} Byzantine") + f" ({behaviour})"
+            return names.fault(line, "{who} Byzantine") + ", no attack" * bool(periods)
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
     # A phrase such as "some connections kept failing" names nobody, unlike those on messages.

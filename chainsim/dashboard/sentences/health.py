@@ -12,12 +12,14 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.situation import names_of, time_words
+from chainsim.report.wording.names import own_system
 from chainsim.report.wording.network.fork import guilt
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.service.reasons import TEMPLATES
 from chainsim.support.text.prose import listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from consensus.types import NodeId
+from scenarios.values.client_ids import party_of
 
 
 class Detail(Enum):
@@ -104,7 +106,9 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
                 state = "impaired"
             groups.setdefault(state, []).append(node)
     if is_split:
-        yield f"the network is split {' | '.join(str(len(side)) for side in sides)}"
+        quorum, sizes = scene.margin.quorum, " | ".join(str(len(side)) for side in sides)
+        why = f", and no side has {quorum}" if not is_counted and len(sides[0]) < quorum else ""
+        yield f"the network is split {sizes}{why}"
     starts_us = {trouble.from_us for trouble in scene.troubles.values()}
     for state, ids in groups.items():
         who = names_of(scene, ids)
@@ -133,11 +137,17 @@ def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> s
     return ""
 
 
+def _node_name(scene: Scene, node: NodeId) -> str:
+    """The name of a validator, or of the client of a party that is also a validator."""
+    name = scene.info.name(party_of(node))
+    return name if party_of(node) == node else own_system(name)
+
+
 def _service(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
     # A reason has the states of validators as they were when its period began.
-    names = tuple(map(scene.info.name, period.reason.nodes))
+    names = tuple(_node_name(scene, node) for node in period.reason.nodes)
     reason = replace(period.reason, nodes=names, states=())
     if reason.timeout_us and reason.kind not in TEMPLATES:
         reason = replace(reason, kind="doubled-timeout")

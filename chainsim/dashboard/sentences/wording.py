@@ -11,7 +11,7 @@ from chainsim.dashboard.model.notices import Notice
 from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, LINK, MESSAGE, TIMER, Entry
 from chainsim.support.text.amounts import OUNCES, Units
 from chainsim.support.text.names import shown_node
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import scale_of
 from chainsim.trace import records
 from chainsim.trace.records import (
@@ -149,6 +149,17 @@ def short_number(minor: int, asset: str, units: Units) -> str:
 def short_amount(minor: int, asset: str, units: Units) -> str:
     """A quantity with its unit: ``1.50m USD`` or ``60,000 oz``."""
     return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
+
+
+def whole_amount(minor: int, asset: str, units: Units) -> str:
+    """Like ``short_amount``, but rounded to a whole unit unless that would make it zero."""
+    unit = scale_of([0], units.series.get(asset, asset), decimals=units.decimals).minor
+    return short_amount((minor + unit // 2) // unit * unit or minor, asset, units)
+
+
+def short_wait(us: int) -> str:
+    """A wait, without fractions of a millisecond once it has two digits."""
+    return long_duration(round(us, -3) if 10_000 <= us < 1_000_000 else us)
 
 
 def bar(part: int, whole: int, width: int) -> str:

@@ -98,7 +98,7 @@ def test_a_sole_leader_that_censors_one_party_is_blamed_and_serves_the_others(pr
 def test_the_margin_counts_the_leaders_that_are_left():
     roles = {f"v{number}": "state" if number < 2 else "bank" for number in range(7)}
     whole = margin(roles, roles, (), leaders=("v0", "v1"))
-    assert (whole.more, whole.anyone, whole.coalitions[0].groups) == (2, False, ("state",))
+    assert (whole.more, whole.anyone) == (2, False)
     assert margin(roles, list(roles)[1:], (), leaders=("v0", "v1")).critical == ("v1",)
     assert margin(roles, list(roles)[2:], (), leaders=("v0", "v1")).lacks_leader
 

@@ -197,7 +197,8 @@ def cause(text: str) -> str:
 def first_line(text: str) -> str:
     """The network's health with its cause, such as ``DEGRADED since 1 s: v0 is down.``"""
     word, figure, *_ = tile(text, "network").split("; ")
-    return f"{word} {figure}: {cause(text)}"
+    since = re.sub("^cause( since| at)?", "since", figure)  # its wording depends on the width
+    return f"{word} {since}: {cause(text)}"
 
 
 def validator_rows(text: str) -> dict[str, tuple[str, str]]:

@@ -46,7 +46,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
         (
             [SPLIT + '[["v0", "v3"], ["v1", "v2"]]'],
             "LOST; 2 vote, need 3",
-            "the network is split 2 | 2",
+            "the network is split 2 | 2, and no side has 3",
         ),
         (
             [SPLIT + '[["v0", "v1", "v2"], ["v3"]]', PAUSE + '["v1"]'],
@@ -60,7 +60,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
         ),
         (
             [CRASH + '["v3"]', 'kind = "byzantine"; behaviour = "false-reply"; node = "v1"'],
-            "LOST; 2 honest, need 3",
+            "LOST; 2 usable, need 3",
             "",
         ),
         (

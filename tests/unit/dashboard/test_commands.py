@@ -258,7 +258,7 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
 def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None:
     app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
     text = command(app, "admit zed; isolate zed", 5_000_000)
-    assert "↓ 1 more: candidate, cut off" in screen(app, 100, 60)
+    assert "↓ 1 more candidate, cut off" in screen(app, 100, 60)
     assert "waits for zed to catch up" in screen(in_view(app, "market"), 100, 60)
     in_view(app, "programme")
     assert "zed must catch up before its seat is voted" in text

@@ -37,7 +37,7 @@ def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     first, *rest = go(app, "1.4")
     assert "as it was at 1.5 s  executing again: 0 s" in first
-    assert rest == shown[1_500_000]
+    assert rest[:-1] == shown[1_500_000][:-1]  # the row of keys is that of the seek
     arrive(app.run)
     assert "1.400" in screen(app, 100, 30).splitlines()[0]
     assert "as it was" not in screen(app, 100, 30)

@@ -105,7 +105,7 @@ def test_short_rows_go_to_the_leader_and_the_unwell_and_the_others_are_counted_a
         "down",
         "frozen",
     ]
-    assert "↓ 9 more: votes" in text
+    assert "↓ 9 more vote " in text
     press(app, "up")
     assert "│▸  v15 " in screen(app, 80, 24)
 
@@ -227,7 +227,7 @@ def test_entry_of_a_fault_has_the_phrase_of_the_summary(fault: str, tmp_path: Pa
 
 def test_ordinary_waits_are_drawn_low() -> None:
     bars = re.search(
-        r"wait for finality +peak [\d.]+ m?s(.*)│\n(?:│(.*)│)", picture(at(TEXT, 900_000))
+        r"│(.*)│\n│ +wait for finality +peak [\d.]+ m?s(.*)│", picture(at(TEXT, 900_000))
     )
     assert bars is not None
     assert set(bars[1] + bars[2]) == {" ", "▁"}

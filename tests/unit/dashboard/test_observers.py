@@ -106,7 +106,7 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     until(app.run, 3_500_000)
     press(app, "v")
     text = screen(app, 120, 40)
-    assert cause(text) == "No quorum: the network is split 2 | 2."
+    assert cause(text) == "No quorum: the network is split 2 | 2, and no side has 3."
     assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["split: side of 2"] * 2
 
 

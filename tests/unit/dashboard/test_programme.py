@@ -77,10 +77,14 @@ def test_figures_equal_those_that_show_reads_from_the_saved_run(tmp_path) -> Non
     assert saved.summary.digest == digest
     shown = saved.chain.programme()
     assert len(shown.tokens) == 5
-    assert is_rounded(re.findall("tokens ─+ [■□]+ (.*) of", text)[0], shown.cap_used.major)
+    assert is_rounded(re.findall("tokens ─+ [■·]+ (.*) of", text)[0], shown.cap_used.major)
     for token in shown.tokens:
         outstanding, *shares, turnover = cells_after(text, token.id)
-        assert shares == [f"{token.cap_percent} %", str(token.holders), f"{token.abroad_percent} %"]
+        assert shares == [
+            f"{token.cap_percent:.1f} %",
+            str(token.holders),
+            f"{token.abroad_percent} %",
+        ]
         assert is_rounded(outstanding, token.outstanding.major)
         assert is_rounded(turnover, token.turnover[0].major)
 

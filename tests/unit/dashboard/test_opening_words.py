@@ -1,0 +1,118 @@
+"""The opening view at 80x24 says what happened, in words that can't be taken for something else."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.sentences.wording import short_wait, whole_amount
+from chainsim.support.text.amounts import Units
+from scenarios.loader import load, load_text
+from scenarios.schema import Scenario
+from tests.unit.dashboard.support import (
+    TEXT,
+    box,
+    cause,
+    finish,
+    live,
+    screen,
+    small,
+    tile,
+    until,
+    validator_rows,
+)
+
+pytestmark = pytest.mark.slow
+
+FAST = ("consensus.signatures=fast",)
+
+
+def paused(scenario: Scenario, at_us: int) -> App:
+    app = App(live(scenario), 1_000)
+    app.player.playing = False
+    until(app.run, at_us)
+    return app
+
+
+def ended(scenario: Scenario) -> App:
+    app = App(live(scenario), 1_000)
+    finish(app.run)
+    return app
+
+
+def with_fault(fault: str, validators: int = 4) -> Scenario:
+    """The small scenario with one fault from 1 s on, in place of its crash."""
+    text = TEXT.replace('kind = "crash"\nnode = "v0"', fault).replace('for = "1s"', "")
+    return load_text(text, overrides=[f"validators={validators}"])
+
+
+def test_history_has_a_past_shortfall_and_the_result_explains_its_colour() -> None:
+    text = screen(ended(load("vault-shortfall", FAST)), 80, 24)
+    assert box(text, "history") == [
+        "00:00:10 • WHEAT shortfall, at worst 7.69 %",
+        "backed 30 s",
+        "00:00:20 • WHEAT halted",
+        "00:00:42 • WHEAT resumed",
+    ]
+    assert "no violation found, but a warning, exit 0" in text
+
+
+def test_fork_and_faults_outrank_stops_and_keep_their_predicates() -> None:
+    text = screen(ended(load("coalition-forks", (*FAST, "seed=44"))), 80, 24)
+    history = " ".join(box(text, "history"))
+    assert "3 validators colluded to sign conflicting proposals and votes to end" in history
+    assert "ledger forked at block" in history
+    assert " ms" not in history
+    assert tile(text, "quorum").endswith(" usable, need 5")
+    assert "the ledger forked" not in tile(text, "money")
+    assert text.splitlines()[-1].startswith("╰ q quit  ? help ")
+
+
+def test_spare_votes_of_a_forked_ledger_are_not_green() -> None:
+    app = ended(load("besu-restart-forks", FAST))
+    assert ("1 SPARE", "dim") in [span for *_, row in app.frame(80, 24) for span in row]
+
+
+def test_speed_is_resumed_for_as_long_as_its_wait_is_that_of_the_outage() -> None:
+    app = paused(load_text(TEXT.replace('stop = "4s"', 'stop = "6s"')), 2_400_000)
+    assert tile(screen(app, 80, 24), "speed").startswith("RESUMED")
+    until(app.run, 5_000_000)
+    assert tile(screen(app, 80, 24), "speed").startswith("FLOWING")
+
+
+def test_leader_that_takes_no_part_has_no_star() -> None:
+    app = paused(small(), 900_000)
+    assert "★ v0" in screen(app, 80, 24)
+    until(app.run, 1_100_000)
+    assert "★" not in screen(app, 80, 24)
+
+
+def test_software_bug_lasts_and_the_time_is_called_that_of_the_cause() -> None:
+    text = screen(paused(with_fault('kind = "diverge"\nnode = "v3"'), 3_000_000), 80, 24)
+    assert "v3 hit by a software bug to now" in " ".join(box(text, "history"))
+    assert tile(text, "network").startswith("DEGRADED; cause at ")
+
+
+def test_split_gives_each_side_its_state_and_names_the_quorum() -> None:
+    split = with_fault('kind = "partition"\ngroups = [["v4", "v5", "v6"]]', 7)
+    text = screen(paused(split, 3_000_000), 80, 24)
+    states = [state for state, _ in validator_rows(text).values()]
+    assert states == ["without quorum"] * 4 + ["cut off"] * 3
+    assert cause(text) == "No quorum: the network is split 4 | 3, and no side has 5."
+    assert "1 s • stopped: quorum lost to now" in box(text, "history")
+
+
+def test_paused_frame_counts_the_rest_in_a_sentence_and_offers_to_play() -> None:
+    text = screen(paused(with_fault('kind = "crash"\nnode = "v1"', 10), 900_000), 80, 24)
+    assert "↓ 3 more vote " in text
+    assert "0.900 of" in text
+    assert "space play" in text
+
+
+def test_amount_for_a_narrow_tile_drops_its_cents_but_never_becomes_zero() -> None:
+    amounts = [whole_amount(minor, "USD", Units()) for minor in (2_160_590, 40)]
+    assert amounts == ["21,606 USD", "0.40 USD"]
+
+
+def test_waits_have_at_most_three_digits_of_milliseconds() -> None:
+    assert [short_wait(us) for us in (4_200, 383_100, 2_260_000)] == ["4.2 ms", "383 ms", "2.26 s"]
