@@ -14,6 +14,8 @@ from pathlib import Path
 from typing import Final
 
 PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
+ROOT: Final = Path(__file__).resolve().parents[1]
+"""The folder that contains the top-level packages."""
 SELF_CONTAINED: Final = frozenset(
     {
         *("pytest_plugin", "__main__", "cli", "cli.entry", "cli.installation", "cli.output"),
@@ -21,7 +23,7 @@ SELF_CONTAINED: Final = frozenset(
         *("support.standard_streams", "support.text", "support.text.foreign", "support.wall_clock"),
         *("support.system", "support.system.descriptors", "support.system.files"),
         *("support.system.kernel32", "support.system.signals", "support.system.terminal"),
-        "support.advisories",
+        *("support.advisories", "cli.crash_messages"),
     }
 )
 """The modules that load without the other packages: the plugin, and what the command line needs to

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from chainsim.cli.selftest import ROOT
+from chainsim._packages import ROOT
 from chainsim.cli.selftest.bench import runner
 from chainsim.cli.selftest.bench.measure import BenchRow
 

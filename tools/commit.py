@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from chainsim.cli.selftest import ROOT
+from chainsim._packages import ROOT
 
 
 def commit() -> str:

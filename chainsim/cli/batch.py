@@ -8,7 +8,8 @@ from pathlib import Path
 from rich.text import Text
 
 from chainsim.api import junit
-from chainsim.cli import entry, options, output, own_protocol
+from chainsim.cli import options, output, own_protocol
+from chainsim.cli.crash_messages import disk_full_message, internal_error
 from chainsim.cli.run_output import next_steps, show
 from chainsim.cli.run_request import Request
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
@@ -65,7 +66,7 @@ def command(
             summary = run(source, scenario)
         except (RunFailed, KeyboardInterrupt) as error:
             if isinstance(error, RunFailed):
-                message = entry.disk_full_message(error) or entry.internal_error(error)
+                message = disk_full_message(error) or internal_error(error)
                 codes.append(ExitCode.INTERNAL)
             else:
                 message = "Interrupted."

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 import rich_click as click
 
 from chainsim.cli import output, own_protocol
-from chainsim.cli.entry import disk_full_message
+from chainsim.cli.crash_messages import disk_full_message
 from chainsim.cli.scenario_argument import offered
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 
 from chainsim.api import loading
 from chainsim.cli import dashboard, output
-from chainsim.cli.entry import keep_traceback
+from chainsim.cli.crash_messages import keep_traceback
 from chainsim.cli.progress import watching
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.feasibility import ignored_hardware, simulated_only

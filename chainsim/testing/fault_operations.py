@@ -14,12 +14,12 @@ from chainsim.runs.recording import ended
 from chainsim.support.advisories import Advice, advise, caller
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.fault_names import kit_name
 from chainsim.testing.faults import (
     check_fault,
     counting_from,
     fields_of_line,
     flattened,
-    kit_name,
     read_fault,
     read_table,
     warn_of_ignored_fields,

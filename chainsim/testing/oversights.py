@@ -12,7 +12,7 @@ from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.runs.build import Simulation
 from chainsim.support.advisories import Caller, caller
 from chainsim.support.text.quantities import seconds
-from chainsim.testing.faults import kit_name
+from chainsim.testing.fault_names import kit_name
 
 Oversight = tuple[Caller, str]
 """The line of the test that gets a warning, and the text."""

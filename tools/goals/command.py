@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim._packages import ROOT
 from chainsim.cli import output
-from chainsim.cli.selftest import ROOT
 from chainsim.support.exit_codes import ExitCode, Refused
 from tools.commit import commit
 from tools.goals import rating

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import NamedTuple, TypeVar
 from unittest import mock
 
+from chainsim._packages import ROOT
 from chainsim.cli import entry
-from chainsim.cli.selftest import ROOT
 from chainsim.support import wall_clock
 
 PATIENCE_S = 120

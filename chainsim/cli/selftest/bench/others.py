@@ -15,8 +15,8 @@ from typing import Final
 
 import msgspec
 
+from chainsim._packages import ROOT
 from chainsim.checks.suite import ON_REQUEST
-from chainsim.cli.selftest import ROOT
 from chainsim.cli.selftest.bench.ledger import TRANSFERS, Alone
 from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.explore.generate.market.ledger import LEDGER
