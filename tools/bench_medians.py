@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from chainsim._packages import ROOT
-from chainsim.cli.selftest.bench import runner
-from chainsim.cli.selftest.bench.measure import BenchRow
+from chainsim.benchmark import runner
+from chainsim.benchmark.measure import BenchRow
 
 SAVED: Final = ROOT / "tests/measured/bench.json"
 ROUNDS: Final = 3

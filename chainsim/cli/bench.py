@@ -57,9 +57,9 @@ def command(
         given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
         return run_from_checkout("bench --growth", "tools.growth.command", given)
 
-    from chainsim.cli.selftest.bench import runner, table
-    from chainsim.cli.selftest.bench.catalogue import ENTRIES, default_rows
-    from chainsim.cli.selftest.bench.measure import BenchmarkFailed
+    from chainsim.benchmark import runner, table
+    from chainsim.benchmark.catalogue import ENTRIES, default_rows
+    from chainsim.benchmark.measure import BenchmarkFailed
 
     if listing:
         for name, entry in ENTRIES.items():

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 
+from chainsim.benchmark import runner
+from chainsim.benchmark.measure import BenchRow
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.cli.list import _grouped
-from chainsim.cli.selftest.bench import runner
-from chainsim.cli.selftest.bench.measure import BenchRow
 from chainsim.protocols.external import wire
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode

@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from chainsim import __version__
-from chainsim.cli.selftest.bench import runner
+from chainsim.benchmark import runner
 from chainsim.explore.sweep.journal import Header, Line
 from scenarios.loader import load
 from tests.cases import sized

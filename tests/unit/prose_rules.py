@@ -30,7 +30,7 @@ PARSERS = {
     "cli/deploy.py:command": "the hosts that the user typed",
     "cli/exhaust.py:memory_bytes": "a size that the user typed",
     "cli/load_options.py:_rates": "the rates that the user typed",
-    "cli/selftest/bench/catalogue.py:_overheads": "a command line",
+    "benchmark/catalogue.py:_overheads": "a command line",
     "cli/stress.py:_targets": "the targets that the user typed",
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
     "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",

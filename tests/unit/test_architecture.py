@@ -94,7 +94,7 @@ def test_only_append_entries_and_external_packets_do_not_wait_for_the_disk() -> 
         "simulation/outbox.py",
         "processes/driver.py",
         "explore/exhaust/host.py",
-        "cli/selftest/bench/replicas.py",
+        "benchmark/replicas.py",
     ],
 )
 def test_each_driver_orders_effects_with_the_shared_host(driver: str) -> None:

@@ -39,7 +39,7 @@ def test_nothing_takes_a_committee_from_a_checkpoint_but_its_ids():
 
 def test_only_the_protocols_ask_a_committee_for_its_leader():
     asks_directly = r"(committee|newest)\.primary\(|(protocol|declared)\.leader\("
-    allowed = ("consensus/", EXAMPLES, "chainsim/cli/selftest/bench/replicas.py")  # runs PBFT
+    allowed = ("consensus/", EXAMPLES, "chainsim/benchmark/replicas.py")  # runs PBFT
     assert files_with(asks_directly, outside=allowed) == set()
 
 

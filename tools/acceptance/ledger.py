@@ -13,7 +13,7 @@ import sys
 from functools import partial
 from typing import Any
 
-from chainsim.cli.selftest.bench.ledger import TRANSFERS, Alone
+from chainsim.benchmark.ledger import TRANSFERS, Alone
 from tests.mutants import MONEY
 from tools.acceptance.command import ROOT, Scale, Verdict
 from tools.acceptance.sweeps import (

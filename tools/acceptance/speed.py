@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final
 
-from chainsim.cli.selftest.bench.catalogue import default_rows
+from chainsim.benchmark.catalogue import default_rows
 from chainsim.explore.sweep.pools import executor_for
 from tests.unit.explore.both_ways import compared
 from tools.acceptance.command import CORES, Scale, Verdict

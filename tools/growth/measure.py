@@ -17,8 +17,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from chainsim.benchmark.measure import BenchmarkFailed
 from chainsim.cli import main
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed
 from tools.growth.parts import SCENARIO
 from tools.growth.rows import ROWS
 

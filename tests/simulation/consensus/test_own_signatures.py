@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.cli.selftest.bench.network import decisions
+from chainsim.benchmark.network import decisions
 from chainsim.processes.local.conditions import Conditions
 from chainsim.runs.build import build
 from chainsim.runs.setup import Setup

@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.benchmark.network import STEADY, steady
 from chainsim.checks.pruning import LeftBehind
-from chainsim.cli.selftest.bench.network import STEADY, steady
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.records import Executed
 from consensus.protocol import Parameters

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.cli.selftest.bench import retail
+from chainsim.benchmark import retail
 from chainsim.runs.build import build
 from nodes.ledger.issuance import offer_settlement
 from scenarios import loader

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.cli.selftest.bench.network import steady
+from chainsim.benchmark.network import steady
 from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
 from chainsim.runs.utilisation import Utilisation

@@ -12,7 +12,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
+from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage.run_folder import TRACE
 from chainsim.runs.build import build

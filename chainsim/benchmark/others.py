@@ -16,9 +16,9 @@ from typing import Final
 import msgspec
 
 from chainsim._packages import ROOT
+from chainsim.benchmark.ledger import TRANSFERS, Alone
+from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.checks.suite import ON_REQUEST
-from chainsim.cli.selftest.bench.ledger import TRANSFERS, Alone
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.explore.generate.market.ledger import LEDGER
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk

@@ -6,8 +6,8 @@ import sys
 
 import msgspec
 
-from chainsim.cli.selftest.bench.catalogue import ENTRIES
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, empty_heap_loop, row
+from chainsim.benchmark.catalogue import ENTRIES
+from chainsim.benchmark.measure import BenchmarkFailed, empty_heap_loop, row
 from chainsim.support.exit_codes import ExitCode
 
 

@@ -12,8 +12,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.chain.database import opened
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.results.storage.run_folder import CHAIN
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.cli.selftest.bench.measure import Work
+from chainsim.benchmark.measure import Work
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder

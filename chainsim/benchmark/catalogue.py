@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.cli.selftest.bench import (
+from chainsim.benchmark import (
     awaited,
     day_log,
     market_view,
@@ -18,7 +18,7 @@ from chainsim.cli.selftest.bench import (
     retail,
     ten_years,
 )
-from chainsim.cli.selftest.bench.measure import Work
+from chainsim.benchmark.measure import Work
 from chainsim.trace.recorder import Level
 from scenarios import loader
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Work
+from chainsim.benchmark.measure import BenchmarkFailed, Work
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from scenarios.loader import load_text, resolved_toml

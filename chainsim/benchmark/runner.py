@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim import __version__
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, BenchRow
+from chainsim.benchmark.measure import BenchmarkFailed, BenchRow
 from chainsim.support.system import own_python
 from chainsim.support.text.json_input import decode_json
 
@@ -34,7 +34,7 @@ class NotSaved(Exception):
 def measured(name: str) -> BenchRow:
     """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
     done = subprocess.run(
-        [*own_python.PYTHON, "-m", "chainsim.cli.selftest.bench", name],
+        [*own_python.PYTHON, "-m", "chainsim.benchmark", name],
         env=own_python.environment(),
         capture_output=True,
         encoding="utf-8",

@@ -10,8 +10,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.cli.selftest.bench.measure import Stopwatch, Work
-from chainsim.cli.selftest.bench.network import timed_run
+from chainsim.benchmark.measure import Stopwatch, Work
+from chainsim.benchmark.network import timed_run
 from scenarios import loader
 
 PAGE: Final = 500

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
-from chainsim.cli.selftest.bench.network import BLOCKS_PER_S, steady
+from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
+from chainsim.benchmark.network import BLOCKS_PER_S, steady
 from chainsim.runs.settings import parameters
 from chainsim.simulation.scheduler import gc_disabled
 from consensus.checkpoint_state import CheckpointState

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from chainsim.cli.selftest.bench.measure import BenchRow
+from chainsim.benchmark.measure import BenchRow
 
 HEADER: Final = (
     f"{'row':<24}{'ms each':>10}{'per second':>14}"
