@@ -18,12 +18,13 @@ ROOT: Final = Path(__file__).resolve().parents[1]
 """The folder that contains the top-level packages."""
 SELF_CONTAINED: Final = frozenset(
     {
-        *("pytest_plugin", "__main__", "cli", "cli.entry", "cli.installation", "cli.output"),
-        *("cli.own_protocol", "support", "support.exit_codes", "support.output_files"),
+        *("pytest_plugin", "__main__", "cli", "cli.entry", "cli.common"),
+        *("cli.common.installation", "cli.common.output", "cli.common.own_protocol"),
+        *("support", "support.exit_codes", "support.output_files"),
         *("support.standard_streams", "support.text", "support.text.foreign", "support.wall_clock"),
         *("support.system", "support.system.descriptors", "support.system.files"),
         *("support.system.kernel32", "support.system.signals", "support.system.terminal"),
-        *("support.advisories", "cli.crash_messages"),
+        *("support.advisories", "cli.common.crash_messages"),
     }
 )
 """The modules that load without the other packages: the plugin, and what the command line needs to

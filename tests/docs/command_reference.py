@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.api import variation_export, varying
-from chainsim.cli import variation_table
+from chainsim.cli.write_and_run import variation_table
 from chainsim.explore.sweep import strategies
 from chainsim.protocols.timeline.steps import ALTERED, UNSENT
 from chainsim.protocols.timeline.view import View

@@ -13,7 +13,7 @@ from chainsim.benchmark import runner
 from chainsim.benchmark.measure import BenchRow
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.cli.list import _grouped
+from chainsim.cli.write_and_run.list import _grouped
 from chainsim.protocols.external import wire
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode

@@ -7,8 +7,8 @@ import logging
 import re
 
 from chainsim.api.seats import Seats
-from chainsim.cli import due as due_command
-from chainsim.cli import submit
+from chainsim.cli.real_nodes import due as due_command
+from chainsim.cli.real_nodes import submit
 from chainsim.processes import log
 from chainsim.processes.deployed import folder, service
 from chainsim.processes.deployed.archive import ARCHIVE
@@ -33,7 +33,10 @@ def node_files() -> str:
 def log_events() -> str:
     """Lists each event with the level at which the code logs it."""
     levels = {name: logging.getLevelName(it).lower() for name, it in service._LEVELS.items()}
-    for path in (ROOT / "chainsim/cli/node.py", *(ROOT / "chainsim/processes").rglob("*.py")):
+    for path in (
+        ROOT / "chainsim/cli/real_nodes/node.py",
+        *(ROOT / "chainsim/processes").rglob("*.py"),
+    ):
         levels |= {name: level for level, name in LOG_CALL.findall(path.read_text("utf-8"))}
     rows = [(name, levels[name.strip("`")], text) for name, text in terms(log.__doc__, levels)]
     return table(("event", "level", "meaning"), rows)

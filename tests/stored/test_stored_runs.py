@@ -33,7 +33,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.cli.scenario_argument import load_recorded
+from chainsim.cli.common.scenario_argument import load_recorded
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 from tests.cases import sized

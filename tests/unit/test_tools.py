@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from chainsim._packages import PACKAGES
-from chainsim.cli import installation
+from chainsim.cli.common import installation
 from chainsim.support.exit_codes import Refused
 from tests.sources import ROOT
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from chainsim.cli import output
+from chainsim.cli.common import output
 from scenarios.support import shell
 from tests.unit.cli.conftest import ROOT, SMALL
 

@@ -10,12 +10,12 @@ import msgspec
 
 from chainsim.api.sweep_plan import known_names
 from chainsim.checks import CHECKS, ON_REQUEST
-from chainsim.cli import output
-from chainsim.cli.explore import seed_range
-from chainsim.cli.mutants import BEST
-from chainsim.cli.progress import interruptible
-from chainsim.cli.scenario_argument import load
-from chainsim.cli.sweeping import watching_sweep
+from chainsim.cli.common import output
+from chainsim.cli.common.progress import interruptible
+from chainsim.cli.common.scenario_argument import load
+from chainsim.cli.common.sweep_progress import watching_sweep
+from chainsim.cli.find_failures.explore import seed_range
+from chainsim.cli.selftest.mutants import BEST
 from chainsim.explore import mutants as planting
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Mutant

@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim._packages import ROOT
-from chainsim.cli import output
+from chainsim.cli.common import output
 from chainsim.support.exit_codes import ExitCode, Refused
 from tools.commit import commit
 from tools.goals import rating

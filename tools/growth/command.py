@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim import __version__
-from chainsim.cli import output
+from chainsim.cli.common import output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
 from scenarios.errors import did_you_mean

@@ -8,11 +8,12 @@ from __future__ import annotations
 import gc
 from importlib import import_module
 
+from chainsim.cli.group import COMMANDS
 from scenarios.loader import load, load_text, resolved_toml
 from tests.live.pilot.commands import SCENARIO
 
-for name in ("group", "submit", "node", "collect", "export", "deploy"):
-    import_module(f"chainsim.cli.{name}")
+for name in ("submit", "node", "collect", "export", "deploy"):
+    import_module(COMMANDS[name])
 for name in ("service", "reading", "collect", "export", "join", "cosigning.request_file"):
     import_module(f"chainsim.processes.deployed.{name}")
 for protocol in ("pbft", "qbft"):

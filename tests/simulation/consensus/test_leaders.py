@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim import load, run
-from chainsim.cli.evidence import judged
+from chainsim.cli.find_failures.evidence import judged
 from chainsim.dashboard.app import App
 from chainsim.results.history.evidence import read_evidence
 from chainsim.runs.build import build

@@ -10,7 +10,7 @@ from chainsim import run
 from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.chain.proofs.checking import Unproven, check_proof
-from chainsim.cli.evidence import judged
+from chainsim.cli.find_failures.evidence import judged
 from chainsim.results.history.evidence import read_evidence
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster

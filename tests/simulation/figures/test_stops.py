@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.cli.variation_table import _medians
+from chainsim.cli.write_and_run.variation_table import _medians
 from chainsim.report.comparison.differences import _figures
 from chainsim.report.pages.tables import figures, key_figures
 from chainsim.report.wording.summary.rows import figure_rows

@@ -6,7 +6,7 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from chainsim.cli.variation_table import tables
+from chainsim.cli.write_and_run.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
 from chainsim.report.terminal.summary import print_summary

@@ -4,7 +4,7 @@ import pytest
 from matplotlib.figure import Figure
 
 import chainsim
-from chainsim.cli.variation_table import hold_up_note
+from chainsim.cli.write_and_run.variation_table import hold_up_note
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.variation import measure
 from scenarios.loader import load_text, resolved_toml

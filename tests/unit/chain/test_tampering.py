@@ -290,7 +290,7 @@ def test_an_unreadable_chain_exits_with_2(copy_of, chainsim):
 
 def test_a_long_verification_shows_its_progress(copy_of, chainsim, monkeypatch):
     copy_of()
-    monkeypatch.setattr("chainsim.cli.output.PROGRESS_NS", 0)
+    monkeypatch.setattr("chainsim.cli.common.output.PROGRESS_NS", 0)
     assert "verified 2 of" in chainsim("verify", "@last", "--json").stderr
 
 

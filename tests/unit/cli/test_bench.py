@@ -12,7 +12,7 @@ from chainsim.benchmark import ledger, network, others, replicas, runner, table
 from chainsim.benchmark.catalogue import ENTRIES, default_rows
 from chainsim.benchmark.ledger import Alone
 from chainsim.benchmark.measure import BenchmarkFailed, BenchRow, empty_heap_loop, row
-from chainsim.cli.bench import command
+from chainsim.cli.selftest.bench import command
 from chainsim.explore.sweep import outcome
 from nodes.ledger.store.state import State
 from tools.acceptance.speed import TARGETS

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from chainsim.cli.bench import command
+from chainsim.cli.selftest.bench import command
 from chainsim.support.exit_codes import Refused
 from scenarios.workload import WORKLOADS
 from tools.growth.command import line, misses_goal

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli import output
+from chainsim.cli.common import output
 from chainsim.results.values.money.obligations import Obligations, Total
 from chainsim.results.values.summary import CheckLine, ExpectationLine, FaultLine
 from tests.golden.sample_summary import GOOD

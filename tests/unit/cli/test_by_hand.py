@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.by_hand import for_dashboard, with_options
+from chainsim.cli.write_and_run.by_hand import for_dashboard, with_options
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.reading.by_hand import changed_by_hand, example
@@ -178,7 +178,7 @@ def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
 def test_summary_tells_a_long_outage_and_names_who_is_down(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: True)
+    monkeypatch.setattr("chainsim.cli.common.options.is_brief", lambda: True)
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from click.testing import CliRunner
 
-from chainsim.cli import run, validate
+from chainsim.cli.write_and_run import run, validate
 from scenarios.loader import ScenarioErrors, load, load_text
 
 BASE = 'schema = 1\nname = "case"\nduration = "5s"\nvalidators = 4\ncities = ["karachi", "dubai"]'

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.cli import report
+from chainsim.cli.study_run import report
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli.costs_report import _traffic
+from chainsim.cli.plan_network.costs_report import _traffic
 from chainsim.runs.build import build
 from chainsim.studies.planning.costs import measure, measure_trades
 from chainsim.studies.planning.disk_use import State, peak, stored_size

@@ -48,7 +48,7 @@ def test_a_saved_run_keeps_its_window_until_a_duration_is_set():
 
 @pytest.mark.parametrize("is_brief", [True, False])
 def test_the_heading_says_that_a_run_was_lengthened(chainsim, monkeypatch, is_brief):
-    monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: is_brief)
+    monkeypatch.setattr("chainsim.cli.common.options.is_brief", lambda: is_brief)
     Path("edges.toml").write_text(TEXT)
     assert "lengthened from 60 s" in chainsim("run", "edges.toml", halt(10, 20)).stdout
     assert "lengthened" not in chainsim("run", "edges.toml").stdout

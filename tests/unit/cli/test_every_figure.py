@@ -7,8 +7,8 @@ import pytest
 from rich.console import Console
 
 import chainsim
-from chainsim.cli.ranking_table import ranking_view
-from chainsim.cli.variation_table import brief_table
+from chainsim.cli.write_and_run.ranking_table import ranking_view
+from chainsim.cli.write_and_run.variation_table import brief_table
 from chainsim.explore.sweep.effect import Goal, effect_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli import options
+from chainsim.cli.common import options
 from tests.unit.cli.conftest import Chainsim
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from chainsim._packages import PACKAGES, misplaced
-from chainsim.cli import installation
+from chainsim.cli.common import installation
 from consensus.errors import ConfigurationError
 from consensus.protocol import find_protocol
 from tests.sources import ROOT
@@ -71,7 +71,7 @@ def test_plugin_leaves_a_project_its_own_modules_with_the_names_of_packages(tmp_
 @pytest.mark.slow
 def test_released_path_of_a_moved_module_works_as_the_first_import(tmp_path: Path) -> None:
     done = python_in(tmp_path, "-c", "import chainsim.cli.house as it; print(it.__name__)")
-    assert done.stdout == "chainsim.cli.installation\n", done.stderr
+    assert done.stdout == "chainsim.cli.common.installation\n", done.stderr
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from rich.cells import chop_cells
 
 from chainsim import run
-from chainsim.cli import options, output, run_output
+from chainsim.cli.common import options, output, run_output
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief_words

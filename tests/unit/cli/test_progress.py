@@ -7,9 +7,9 @@ import signal
 
 import pytest
 
-from chainsim.cli import output
-from chainsim.cli.progress import LINE_NS, _completed, estimating, watching
-from chainsim.cli.sweeping import watching_sweep
+from chainsim.cli.common import output
+from chainsim.cli.common.progress import LINE_NS, _completed, estimating, watching
+from chainsim.cli.common.sweep_progress import watching_sweep
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.runs.build import build
 from chainsim.simulation.status import BaselineProgress, Progress

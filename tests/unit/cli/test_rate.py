@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.cli import load_options
+from chainsim.cli.write_and_run import load_options
 from chainsim.report.wording.summary.rows import load_rows
 from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.cli.conftest import SMALL, Chainsim

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.cli.export import FORMATS
+from chainsim.cli.study_run.export import FORMATS
 from tests.unit.cli.conftest import ROOT
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from chainsim.api.loading import load
-from chainsim.cli.real_run import business_note, length_note
+from chainsim.cli.write_and_run.real_run import business_note, length_note
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 

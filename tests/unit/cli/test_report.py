@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli import report
+from chainsim.cli.study_run import report
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli import output
+from chainsim.cli.common import output
 from tests.unit.cli.conftest import environment
 
 needs_full_device = pytest.mark.skipif(

@@ -100,7 +100,7 @@ def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(ch
 
 @pytest.mark.slow
 def test_the_table_has_each_largest_failure_and_says_what_it_leaves_out(chainsim, monkeypatch):
-    monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 2)
+    monkeypatch.setattr("chainsim.cli.write_and_run.stress_view.TARGETS", 2)
     _, day = log(
         ("10:30:00", "birch", "alder", 200, "10:45:00"),
         ("11:00:00", "cedar", "alder", 50, "11:15:00"),

@@ -6,7 +6,7 @@ from io import StringIO
 
 import pytest
 
-from chainsim.cli.columns import shortened
+from chainsim.cli.write_and_run.column_widths import shortened
 from scenarios.loader import resolved_toml
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 

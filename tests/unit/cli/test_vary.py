@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.api.results import Variation
-from chainsim.cli import output
-from chainsim.cli.variation_table import COSTS, tables
+from chainsim.cli.common import output
+from chainsim.cli.write_and_run.variation_table import COSTS, tables
 from chainsim.runs.build import build
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit

@@ -120,7 +120,7 @@ def test_verify_rejects_evidence_from_another_chain(
 @pytest.mark.slow
 def test_verify_rejects_evidence_with_a_forged_committee(public: Path) -> None:
     """The file has the real chain id, but the forger's key for v2."""
-    from chainsim.cli.evidence import _run_mismatch
+    from chainsim.cli.find_failures.evidence import _run_mismatch
 
     scenario = load_text(EQUIVOCATION.format(signatures="ed25519"))
     content = read_evidence(public)

@@ -10,7 +10,7 @@ import pytest
 
 import chainsim as api
 from chainsim import _packages
-from chainsim.cli import output
+from chainsim.cli.common import output
 from chainsim.support import system
 from tests.sources import MODULES
 from tests.unit.cli.conftest import environment

@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from chainsim.cli import dashboard
+from chainsim.cli.common import dashboard
 from chainsim.dashboard.app import App
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused

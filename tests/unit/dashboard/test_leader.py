@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli import dashboard
+from chainsim.cli.common import dashboard
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.situation import leader
 from chainsim.runs.recorded import run_recorded

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli import dashboard
+from chainsim.cli.common import dashboard
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.live_run import LiveRun

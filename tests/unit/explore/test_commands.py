@@ -12,7 +12,7 @@ from threading import Event
 
 import pytest
 
-from chainsim.cli.explore import combinations, seed_range
+from chainsim.cli.find_failures.explore import combinations, seed_range
 from chainsim.explore.mutants import Planted, planted
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused

@@ -70,7 +70,7 @@ def test_jobs_that_the_user_chose_fail_with_a_remedy(chainsim, no_workers):
 
 
 def test_a_comparison_without_workers_has_the_same_rows(chainsim, monkeypatch, no_workers):
-    monkeypatch.setattr("chainsim.cli.vary.available_cores", lambda: 2)
+    monkeypatch.setattr("chainsim.cli.write_and_run.vary.available_cores", lambda: 2)
     Path("small.toml").write_text(QUICK)
     arguments = ("run", "small.toml", "--vary", "validators=4,5", "--csv")
     done = chainsim(*arguments)

@@ -11,7 +11,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli import output, when
+from chainsim.cli.common import output
+from chainsim.cli.find_failures import when
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.likelihood import (

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli import installation
+from chainsim.cli.common import installation
 from tests.unit.cli.conftest import Chainsim
 from tools.campaigns import campaign as hunting
 

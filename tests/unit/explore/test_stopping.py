@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli import sweeping
-from chainsim.cli.progress import ECHO_NS, interruptible
+from chainsim.cli.common import sweep_progress
+from chainsim.cli.common.progress import ECHO_NS, interruptible
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep import strategies
 from chainsim.explore.sweep.journal import Journal
@@ -175,7 +175,7 @@ def test_failure_replaces_a_saved_chunk_in_which_its_seed_passed(clock, tmp_path
 def test_progress_rate_leaves_out_resumed_seeds(capsys, monkeypatch):
     found = Sweep()
     found.runs, found.resumed, found.wall_ns = 68, 60, 10 * 10**9
-    with sweeping.watching_sweep("base", 100) as show:
+    with sweep_progress.watching_sweep("base", 100) as show:
         monkeypatch.setattr(wall_clock, "now_ns", lambda: HOUR_NS)
         show(found)
     assert capsys.readouterr().err == "base: 68 of 100 seeds, 0.8/s\n"

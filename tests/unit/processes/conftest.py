@@ -10,7 +10,7 @@ import pytest
 import trio
 from trio.to_thread import run_sync
 
-from chainsim.cli.submit import command
+from chainsim.cli.real_nodes.submit import command
 from chainsim.processes import log
 from chainsim.support import event_loop
 from tests.unit.processes.network import Network

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from chainsim.cli.collect import command
+from chainsim.cli.real_nodes.collect import command
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.orders import order_of
 from chainsim.processes.deployed.submit import OperatorClient, client_of

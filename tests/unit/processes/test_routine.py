@@ -18,7 +18,7 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from chainsim.checks.money.terms import business_day
-from chainsim.cli import submit
+from chainsim.cli.real_nodes import submit
 from chainsim.explore.generate.market.ledger import seeded
 from chainsim.explore.generate.market.small_market import small_market
 from chainsim.explore.sweep.ledger_run import _Run

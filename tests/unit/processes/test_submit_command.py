@@ -79,7 +79,7 @@ async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
     def write(text: str) -> None:
         writes.append((text[:3], sum(it.ok for it in Intents(party).results.values())))
 
-    monkeypatch.setattr("chainsim.cli.output.write", write)
+    monkeypatch.setattr("chainsim.cli.common.output.write", write)
     assert (await submit(party, "--file", str(file)))[0] == 0
     assert writes == [*(("OK:", n) for n in range(1, 6)), ("5 t", 5)]
 

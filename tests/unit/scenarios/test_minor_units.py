@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.scenario_argument import load_recorded
+from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.submit import operation_of
 from nodes.ledger.transactions import Money, Transfer, decode

@@ -11,7 +11,7 @@ import pytest
 import chainsim
 from chainsim.api.chains import block_source
 from chainsim.chain.walk import Walk
-from chainsim.cli.export import command as export
+from chainsim.cli.study_run.export import command as export
 from chainsim.report.pages import ledger
 from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster

@@ -1,0 +1,1 @@
+"""The options, scenario loading, output and progress display that several commands share."""

@@ -1,0 +1,80 @@
+"""Writes a proof for ``chainsim show --proof``, and checks one for ``chainsim verify``."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from msgspec.structs import asdict
+
+from chainsim.api.chains import read_genesis
+from chainsim.chain.later_genesis import hint_for_files
+from chainsim.chain.proofs import wording
+from chainsim.chain.proofs.checking import SignedFact, check_proof
+from chainsim.chain.proofs.facts import Unproven
+from chainsim.chain.proofs.file import encoded, is_proof, read_proof
+from chainsim.chain.verdict import paragraph
+from chainsim.cli.common import options, output
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
+from scenarios.support import shell
+
+if TYPE_CHECKING:
+    from chainsim.chain.browse.values import Shown
+
+
+def write_proof(folder: Path, argument: str, found: Shown, target: Path, *, as_json: bool) -> None:
+    """Proves ``found``; ``argument`` is the user's name for ``folder``. Raises ``Damage``."""
+    from chainsim.api.proofs import prove
+
+    with options.refusing():
+        if target.is_file() and target.stat().st_size and not is_proof(target):
+            raise Refused(f"{target} exists and is no proof, so it was not overwritten")
+        made, notes = prove(folder, found, output.verified_blocks())
+    write_or_refuse(target, encoded(made.proof))
+    _show(target, made.signed, notes, as_json=as_json)
+    if not as_json:
+        program = output.invocation()
+        output.line(f"\nWrote {target}. To check it:")
+        output.line(f"  {program} export {shell.quote(argument)} --format genesis -o genesis.json")
+        output.line(f"  {program} verify {shell.quote(target.as_posix())} --genesis genesis.json")
+
+
+def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
+    """Prints what a proof proves, or why it fails, and returns the exit code."""
+    proof = read_proof(path)
+    if proof is None:
+        raise Refused(
+            f"{path} is no proof from show --proof. --genesis is not for evidence files; to pin "
+            "their keys, use --run RUN"
+        )
+    if genesis is None:
+        raise Refused(
+            "a proof needs --genesis FILE, from a source that you trust. The chain's operator "
+            f"writes it with: {output.invocation()} export RUN --format genesis -o genesis.json"
+        )
+    trusted = read_genesis(genesis)
+    try:
+        signed = check_proof(proof, trusted)
+    except Unproven as error:
+        problem = str(error)
+        if proof.chain != trusted.hash:
+            problem += hint_for_files(genesis)
+        if as_json:
+            output.write_json({"file": path.as_posix(), "proven": False, "problem": problem})
+        else:
+            output.line(paragraph(f"✗ {path} proves nothing: {problem}."))
+        return ExitCode.EXPECTATION
+    # A genesis doesn't say where its keys come from, and a proof's word on that can't be trusted.
+    _show(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)
+    return ExitCode.OK
+
+
+def _show(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) -> None:
+    sentence, details = wording.sentence(signed), list(wording.details(signed))
+    if as_json:
+        head = {"file": path.as_posix(), "proven": True, "problem": None, "sentence": sentence}
+        output.write_json({**head, "details": details, **asdict(signed), "notes": notes})
+        return
+    for text in (f"✓ {sentence}", *details, "", *notes):
+        output.line(paragraph(text))

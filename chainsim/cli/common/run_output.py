@@ -1,0 +1,75 @@
+"""Prints the summary of a run, with the commands that may follow it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from chainsim.cli.common import options, output
+from chainsim.protocols.external.commands import flag
+from chainsim.support.exit_codes import ExitCode
+from scenarios.support import shell
+
+if TYPE_CHECKING:
+    from chainsim.results.values.summary import RunSummary
+    from scenarios.schema import Scenario
+
+MAX_COMMANDS: Final = 3
+"""The number of commands that the short summary suggests after ``show``."""
+
+
+def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
+    """Prints the summary to standard output, as JSON or as text."""
+    if as_json:
+        from chainsim.results.values.summary import fork_first
+
+        output.write_json(fork_first(summary))
+        return
+    from chainsim.report.terminal.summary import print_summary
+    from chainsim.report.wording.network.quorum import has_only_short_certificates
+    from chainsim.trace.unsafe_quorum import FORKING_RUN
+
+    brief = options.is_brief()
+    if not options.is_verbose():
+        # What a change has set aside matters only if the run missed some of it.
+        lines = tuple(line for line in summary.expectations if line.missed_keys != ())
+        summary = replace(summary, expectations=lines)
+    steps = _steps(summary, MAX_COMMANDS if brief else 0)
+    if has_only_short_certificates(summary):
+        steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
+    print_summary(output.console(), summary, steps, brief=brief, scenario=scenario)
+
+
+def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
+    """The command that shows the run's chain, then the ``limit`` main other ones, or all."""
+    steps = next_steps(summary)
+    if not steps or summary.schedule:  # a protocol that ran alone has no chain
+        return steps[-limit:]
+    folder = shell.quote(summary.run_dir)
+    if not limit:
+        steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
+    elif summary.ok:  # a short summary suggests a replay only after a failure
+        del steps[0]
+    return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
+
+
+def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
+    """Suggested follow-up commands for a run, as (label, command line), the main ones last."""
+    if not summary.run_dir:
+        return []
+    folder = shell.quote(summary.run_dir)
+    if summary.world == "processes":  # only simulated runs can be replayed
+        return [("report", f"{output.invocation()} report {folder}")]
+    timeline = f"{output.invocation()} replay {folder} --timeline"
+    folder += flag(summary.protocol)
+    steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
+    if summary.fork and summary.fork.proofs:
+        proof = shell.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
+        steps.append(("check a proof", f"{output.invocation()} verify {proof}"))
+    if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):
+        steps.append(("timeline", timeline))
+        steps.append(("shrink", f"{output.invocation()} shrink {folder}"))
+    if summary.exit_code in (ExitCode.EXPECTATION, ExitCode.SAFETY, ExitCode.LIVENESS):
+        steps.append(("report", f"{output.invocation()} report {folder}"))
+    return steps

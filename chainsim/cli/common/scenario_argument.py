@@ -1,0 +1,178 @@
+"""Loads a command's scenario argument."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import rich_click as click
+
+from chainsim.cli.common import output, own_protocol
+from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import as_argument as as_argument  # noqa: PLC0414
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
+
+    from scenarios.files.summary import FileSummary
+    from scenarios.schema import Scenario
+
+
+def load(
+    argument: str,
+    overrides: Iterable[str] = (),
+    seed: int | None = None,
+    *,
+    to_run: bool = False,
+    is_watched: bool = False,
+    files: Callable[[str], None] | None = None,
+    preview: bool = False,
+) -> Scenario:
+    """Loads a scenario by name or path. Raises ``Refused`` listing all its errors.
+
+    ``overrides`` must come from the command line, since they may start an external protocol.
+    ``to_run`` refuses an external protocol that the command line doesn't name, and a duration that
+    no run can reach unless the run ``is_watched`` in the dashboard. ``files`` prints the
+    summary of each data file, and with ``preview`` also its first rows and totals in sentences.
+    Without it, only the warnings that concern the run are printed.
+    """
+    from chainsim.api import loading
+    from scenarios.reading.by_hand import Note
+
+    own_protocol.allow_local_imports()
+    if to_run:
+        _adopt_hash_seed(Path(argument), replaces_fixed=False)
+    command = own_protocol.COMMAND.get()
+    read: list[FileSummary | str] = []
+    scenario = loading.load(
+        argument,
+        overrides,
+        seed,
+        command=command,
+        to_run=to_run,
+        is_watched=is_watched,
+        report=read.append,
+    )
+    previews = _previews(scenario, read) if preview else {}
+    for index, item in enumerate(read):
+        if isinstance(item, Note):
+            _warn_once(item)
+        elif isinstance(item, str):
+            _warn_once(f"warning: {argument}: {item}")
+        elif files is not None:
+            files("\n".join((str(item), *previews.get(index, ()))))
+        else:
+            for warning in item.run_warnings:
+                _warn_once(f"warning: {warning}")
+    if ":" in scenario.consensus.protocol:
+        from chainsim.explore.generate.budget import Usage
+        from chainsim.runs.variants import lost_checks_note
+        from scenarios.schema import declared
+
+        for index, fault in enumerate(scenario.faults):
+            if not declared(scenario).has_disk and Usage(scenario).revives(fault):
+                _warn_once(
+                    f"warning: faults[{index}] restarts a validator, but the protocol declares "
+                    "that it has no disk. The validator forgets its votes, which may break safety."
+                )
+        if note := lost_checks_note(scenario.consensus.protocol):
+            _warn_once(f"warning: {note}")
+    own_protocol.note_loaded(scenario)
+    return scenario
+
+
+def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:
+    """The preview of each field, by the index of the last file that was read for it."""
+    last = {item.field: index for index, item in enumerate(read) if not isinstance(item, str)}
+    if not last:
+        return {}
+    from chainsim.report.terminal.data_files import Preview
+
+    preview = Preview(scenario)
+    return {index: preview.of(field) for field, index in last.items()}
+
+
+def _warn_once(warning: str) -> None:
+    """Prints a warning only once, even if the command loads its scenario repeatedly."""
+    context = click.get_current_context(silent=True)
+    printed = context.meta.setdefault("chainsim.warnings", set()) if context else set()
+    if warning not in printed:
+        printed.add(warning)
+        output.note(warning)
+
+
+def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
+    """The scenario of the run in ``folder``, under the ledger rules that it ran with."""
+    from chainsim.api import loading
+
+    own_protocol.allow_local_imports()
+    _adopt_hash_seed(folder / run_folder.SCENARIO, replaces_fixed=True)
+    scenario = loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run)
+    own_protocol.note_loaded(scenario)
+    return scenario
+
+
+@contextmanager
+def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
+    """Yields a run's scenario, and the reason against a replay if the user's code is missing or
+    has changed. Such code is withheld in the block."""
+    from chainsim.runs.recorded_code import compare_code
+    from chainsim.runs.replay import recorded_of
+    from consensus.protocol import without_users_code
+
+    with without_users_code():
+        scenario = load_recorded(folder)
+    recorded = recorded_of(folder)
+    compared = compare_code(scenario, recorded.code if recorded else {})
+    lost = [code for code in compared if code.state in ("changed", "missing")]
+    # A changed protocol still describes its messages and leaders better than the default does.
+    withheld = [code.name for code in lost if (code.kind, code.state) != ("protocol", "changed")]
+    with without_users_code(withheld):
+        if compared and not lost:
+            scenario = load_recorded(folder)  # a replay needs the validation of the classes too
+        yield scenario, "; ".join(map(str, lost))
+
+
+def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
+    """Starts the command again under a scenario's hash seed, which Python reads only at its start.
+    If that is impossible, or the user's own seed is to stay, it only warns."""
+    from chainsim.protocols.external import hash_seed
+
+    seed = hash_seed.recorded_in(file)
+    if seed in (None, hash_seed.fixed()):
+        return
+    # Under -E or -I, Python would ignore the variable, and the command would restart for ever.
+    may_restart = own_protocol.MAY_RESTART.get() and not sys.flags.ignore_environment
+    if may_restart and (replaces_fixed or hash_seed.fixed() is None):
+        output.note(f"Using PYTHONHASHSEED={seed}, as recorded in {file}.")
+        from chainsim.support.system.children import restart
+
+        restart(os.environ | {hash_seed.VARIABLE: str(seed)})
+    _warn_once(f"warning: {file} was saved with PYTHONHASHSEED={seed}, so this run may differ")
+
+
+def load_run_or_file(run: str) -> tuple[Path, Scenario]:
+    """Loads a ``.toml`` file or a recorded run's scenario; returns the path and the scenario."""
+    if run.endswith(".toml"):
+        return Path(run), load(as_argument(Path(run)), to_run=True)
+    folder = run_folder.find(run)
+    return folder / run_folder.SCENARIO, load_recorded(folder, to_run=True)
+
+
+def complete(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
+    """Shell completion for NAME|FILE: shipped scenarios, falling back to paths."""
+    from scenarios import loader
+
+    return offered(loader.shipped(), typed)
+
+
+def offered(names: Iterable[str], typed: str) -> list[CompletionItem]:
+    """Shell completions: the ``names`` that start with ``typed``, or else file names."""
+    from click.shell_completion import CompletionItem
+
+    found = [CompletionItem(name) for name in names if name.startswith(typed)]
+    return found or [CompletionItem(typed, type="file")]

@@ -1,0 +1,142 @@
+"""Checks a proof of misbehaviour, offline, from the file alone."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from chainsim.cli.common import output
+from chainsim.cli.common.scenario_argument import load_recorded
+from chainsim.results.history.evidence import EvidenceFile, judge, read_evidence
+from chainsim.results.storage import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
+from consensus.crypto import SCHEMES, Scheme
+from consensus.evidence import Verdict
+from consensus.types import Member
+from scenarios.market.genesis import make_genesis
+from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
+
+MAX_ROTATIONS: Final = 64
+"""Maximum number of rotated keys per validator derived from the seed when matching a key."""
+
+
+def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
+    """Prints whether an evidence file proves misbehaviour, and returns the exit code."""
+    scenario = _scenario(evidence, run)
+    protocol = [scenario.consensus.protocol] if scenario is not None else []
+    content = read_evidence(evidence, *protocol)
+    verdict, key_source = judged(content, scenario)
+    _show(evidence, content, verdict, key_source, as_json=as_json)
+    if run is not None and not as_json:
+        output.name_run(run_folder.find(run), run)
+    return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
+
+
+def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
+    """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
+    scheme, key_source = _scheme(content, scenario)
+    verdict = _run_mismatch(content, scenario) if scenario is not None else None
+    return verdict or judge(content, scheme), key_source
+
+
+def _scenario(evidence: Path, run: str | None) -> Scenario | None:
+    """The scenario of ``run``, or else of the run folder that holds the evidence file, if any."""
+    if run is not None:
+        return source_of_keys(run_folder.find(run))
+    place = evidence.absolute().parent
+    if place.name == run_folder.EVIDENCE and (place.parent / run_folder.SCENARIO).is_file():
+        return source_of_keys(place.parent)
+    return None
+
+
+def source_of_keys(folder: Path) -> Scenario | None:
+    """The scenario whose seed generates a run's keys; None for a deployed network."""
+    if (folder / run_folder.GENESIS).exists():
+        return None
+    return load_recorded(folder)
+
+
+def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
+    """The signature scheme to verify with, and a description of where its keys come from."""
+    if scenario is None:
+        if content.quorum:  # under a false quorum, an honest leader's NEW-VIEW would look bogus
+            raise Refused(
+                "this evidence relies on a simulation's consensus.quorum, so it can't be "
+                "verified alone. To check it with its run: --run RUN"
+            )
+        if content.signatures == "fast":
+            raise Refused(
+                f"this evidence can't be verified alone. {content.who_can_check}\nTo check it "
+                "with its run: --run RUN"
+            )
+        key_source = "those in the file; compare them with keys that you trust"
+        if content.leaders:  # under a false list, an honest validator's message could look bogus
+            key_source += (
+                f", and its list of leaders ({', '.join(content.leaders)}) with the genesis"
+            )
+        return SCHEMES[content.signatures](), key_source
+    keys = Keys(scenario.seed, content.signatures)
+    for member in (*content.committee, *content.committee_before):
+        _has_run_key(member, keys)  # derives the keys, which "fast" signatures need
+    return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}"
+
+
+def _has_run_key(member: Member, keys: Keys) -> bool:
+    """Whether the member's public key is that validator's initial or a rotated key in the run."""
+    return any(
+        keys.validator(member.id, rotation).public_key == member.public_key
+        for rotation in range(MAX_ROTATIONS)
+    )
+
+
+def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
+    """A rejection if the evidence's chain, keys, window or quorum aren't the run's."""
+    keys = Keys(scenario.seed, scenario.consensus.signatures)
+    genesis = make_genesis(scenario, keys)
+    where = f"{scenario.name}, seed {scenario.seed}"
+    if content.signatures != scenario.consensus.signatures or content.chain != genesis.hash:
+        return Verdict(False, f"the file belongs to another chain than {where}")
+    first = {0: content.committee, 1: content.committee_before}.get(content.epoch)
+    members = (*content.committee, *content.committee_before)
+    if (first is not None and first != genesis.committee.members) or not all(
+        _has_run_key(member, keys) for member in members
+    ):
+        return Verdict(False, f"the validators' keys in the file differ from those of {where}")
+    if content.window != scenario.consensus.window:
+        return Verdict(False, f"the file's consensus.window differs from that of {where}")
+    if content.quorum != genesis.quorum:
+        return Verdict(False, f"the file's consensus.quorum differs from that of {where}")
+    if content.leaders != genesis.leaders:
+        return Verdict(False, f"the file's consensus.leaders differs from that of {where}")
+    return None
+
+
+def _show(
+    path: Path, content: EvidenceFile, verdict: Verdict, key_source: str, *, as_json: bool
+) -> None:
+    if as_json:
+        result = {
+            "evidence": path.as_posix(),
+            "proven": verdict.holds,
+            "culprit": content.culprit,
+            "kind": content.kind,
+            "why": verdict.why,
+            "signatures": content.signatures,
+            "exit_code": int(ExitCode.OK if verdict.holds else ExitCode.EXPECTATION),
+        }
+        output.write_json(result)
+        return
+    if not verdict.holds:
+        output.write(f"Not a valid proof: {verdict.why}.\n")
+        return
+    keys = {member.id: member.public_key for member in content.committee}
+    rows = (
+        f"Proven: {content.culprit}, {content.kind}",
+        f"  {verdict.why}.",
+        f"  Who can check it: {content.who_can_check}",
+        f"  Keys used: {key_source}",
+        f"  chain {content.chain.hex()}",
+        f"  epoch {content.epoch}, key of {content.culprit} {keys[content.culprit].hex()}",
+    )
+    output.write("\n".join(rows) + "\n")

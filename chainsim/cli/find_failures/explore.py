@@ -1,0 +1,214 @@
+"""``chainsim explore``: many seeds of one scenario, each with faults of its own."""
+
+from __future__ import annotations
+
+import re
+from functools import cached_property
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import rich_click as click
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.scenario_argument import load
+from chainsim.protocols.external.commands import flag
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from scenarios.support import shell
+from scenarios.syntax.overrides import parse_setting, split_values
+
+if TYPE_CHECKING:
+    from chainsim.explore.sweep.job import Job
+    from chainsim.explore.sweep.report import SweepReport
+
+MAX_SEED: Final = 2**63 - 1
+
+
+class StrategyChoice(click.Choice[str]):
+    """The values of ``--strategy``. They are imported on first use, so that commands start fast."""
+
+    case_sensitive = True
+
+    def __init__(self, *, needs_network: bool = False) -> None:
+        self._needs_network = needs_network
+
+    @cached_property
+    def choices(self) -> tuple[str, ...]:  # type: ignore[override]
+        from chainsim.explore.sweep.strategies import OFFERED, WITH_NETWORK
+
+        return WITH_NETWORK if self._needs_network else OFFERED
+
+
+def _require_scenario(context: click.Context, _: click.Parameter, name: str | None) -> str | None:
+    """Refuses a missing scenario, and names a shipped one to start with."""
+    if name is None and not context.resilient_parsing:
+        start = f"{output.invocation()} explore"
+        context.fail(
+            f"Missing argument 'NAME|FILE'. To test a protocol, start with `{start} "
+            f"explore-protocol`; to test a market, with `{start} explore-money`."
+        )
+    return name
+
+
+@click.command("explore")
+@click.argument("scenario", metavar="NAME|FILE", required=False, callback=_require_scenario)
+@click.option(
+    "--seeds",
+    metavar="N[:M]",
+    default="1000",
+    help="Seeds 0 to N-1, or N to M-1.  [default: 1000]",
+)
+@options.jobs_per_core("Worker processes; --twice doubles them, so it halves the default.")
+@options.executor("seeds")
+@click.option("--twice", is_flag=True, help="Run each seed again in another process, and compare.")
+@click.option(
+    "--strategy",
+    type=StrategyChoice(),
+    default="swarm",
+    show_default=True,
+    help="How faults are drawn; ledger draws only transactions, and runs them without a network.",
+)
+@click.option(
+    "--time",
+    "limit",
+    metavar="5m",
+    help="Stop after this time, which includes saving and shrinking.",
+)
+@click.option("--fail-late", is_flag=True, help="Count a miss of expect.within as a failure.")
+@click.option("--stop-on-failure", is_flag=True, help="Stop at the first seed that fails.")
+@click.option("--resume", is_flag=True, help="Continue an interrupted sweep.")
+@click.option(
+    "--vary",
+    metavar="PATH=A,B,C",
+    multiple=True,
+    help="Sweep once for each value, or for each combination.",
+)
+@options.overrides("Change a value of the base.")
+@click.option("--sizes", metavar="4,5,7", help="Draw the number of validators from these.")
+@click.option("--kinds", metavar="A,B", help="Only these kinds of faults.")
+@click.option(
+    "--behaviours", metavar="A,B", help="Only these Byzantine behaviours, or module:Class."
+)
+@click.option(
+    "--worst", metavar="METRIC", help="Search for the attacks that make this figure worst."
+)
+@click.option(
+    "--attackers",
+    "--attacker",
+    metavar="N|A,B",
+    multiple=True,
+    help="With --worst: the attacking validators, up to f, or only their number.  [default: 1]",
+)
+@click.option("--no-evidence", is_flag=True, help="With --worst: only attacks that leave no proof.")
+@click.option(
+    "--shrink/--no-shrink", default=True, help="Shrink the first run of each group of failures."
+)
+@click.option(
+    "--spec/--no-spec",
+    default=None,
+    help="Check each run against the specification of PBFT.  [default: yes, if it runs PBFT]",
+)
+@click.option(
+    "--save-regressions",
+    "regressions",
+    is_flag=True,
+    help="Copy the first run of each class to regressions/, which the tests run.",
+)
+@options.as_json
+@options.junit
+@options.out("Folder for failing runs, and for the journal that --resume reads.")
+@options.external
+def command(
+    scenario: str,
+    seeds: str,
+    limit: str | None,
+    vary: tuple[str, ...],
+    overrides: tuple[str, ...],
+    attackers: tuple[str, ...],
+    as_json: bool,
+    junit: Path | None,
+    **plan_fields: Any,
+) -> int:
+    """Run many seeds, each with faults drawn by a strategy, with all checks on.
+
+    Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
+    i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails, and with 1
+    if no seed was judged, as when no run decided anything.
+
+    With --vary, the variants share --time evenly. Some seeds replace a varied window or latency,
+    and a row that ran exactly like the first is named.
+    """
+    from chainsim.api import junit as xml
+    from chainsim.api.exploring import explore
+    from chainsim.api.sweep_plan import Plan
+    from chainsim.cli.common.junit_file import collecting
+    from chainsim.cli.common.progress import interruptible
+    from chainsim.cli.common.sweep_progress import Terminal
+
+    with collecting(junit, scenario) as suites:
+        first, last = seed_range(seeds)
+        rows = combinations(vary)
+        plan = Plan(
+            first=first,
+            last=last,
+            limit_s=None if limit is None else options.seconds("--time", limit),
+            attackers=",".join(attackers) if attackers else None,
+            **plan_fields,
+        )
+        points = [list(map("=".join, row.items())) for row in rows]
+        bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
+        with interruptible():
+            done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
+        reports = [report for _, report in done]
+        names = [
+            ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *point))
+            for point in points
+        ]
+        suites.extend(map(xml.of_sweep, names, reports))
+        for name in names[len(reports) :]:
+            suites.append(xml.unfinished(name, "skipped", "not run: an earlier sweep stopped"))
+    _show(reports, [job for job, _ in done], as_json=as_json)
+    return decisive(ExitCode(report.exit_code) for report in reports)
+
+
+def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> None:
+    if as_json:
+        output.write_json({"sweeps": reports})
+        return
+    from chainsim.explore.sweep.terminal import render
+
+    flags = [flag(job.base.consensus.protocol) for job in plans]
+    context = click.get_current_context(silent=True)
+    arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
+    output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
+
+
+# -- options ---------------------------------------------------------------------------
+
+
+def seed_range(text: str) -> tuple[int, int]:
+    """Parse ``N`` (from 0) or ``N:M`` into a half-open range of seeds."""
+    found = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
+    if found is None:
+        raise Refused(f'--seeds: expected N or N:M, like 1000 or 500:600, got "{text}"')
+    first, last = (0, int(found[1])) if found[2] is None else (int(found[1]), int(found[2]))
+    if not first < last <= MAX_SEED:
+        raise Refused(f'--seeds: "{text}" holds no seeds')
+    return first, last
+
+
+def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
+    """Expand ``--vary`` options into every combination of values, the last changing fastest."""
+    from chainsim.studies.planning.variation import require_small_grid
+
+    choices: dict[str, list[str]] = {}
+    for option in vary:
+        setting = parse_setting(option)
+        listed = [value.strip() for value in split_values(setting.value)]
+        if not setting.path or not listed or not all(listed):
+            raise Refused(f'--vary: expected PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
+        if setting.path in choices:
+            raise Refused(f'--vary: "{setting.path}" is varied twice')
+        choices[setting.path] = listed
+    require_small_grid(map(len, choices.values()))
+    return [dict(zip(choices, values, strict=True)) for values in product(*choices.values())]

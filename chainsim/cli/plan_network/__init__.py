@@ -1,0 +1,1 @@
+"""The commands of the section "Plan a network" of ``--help``."""

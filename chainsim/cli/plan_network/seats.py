@@ -1,0 +1,69 @@
+"""``chainsim seats``: the coalitions that can halt or fork a validator set, and its downtime."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import rich_click as click
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.scenario_argument import complete, load
+
+if TYPE_CHECKING:
+    from chainsim.api.seats import Seats
+    from scenarios.schema import Scenario
+
+
+@click.command("seats")
+@click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
+@click.option("--add", multiple=True, metavar="ROLE:CITY", help="Add a validator.")
+@click.option("--remove", multiple=True, metavar="ID", help="Remove a validator.")
+@click.option("--move", multiple=True, metavar="ID:CITY", help="Move a validator to another city.")
+@options.overrides("Override a scenario value.")
+@options.as_json
+@options.external
+def command(
+    scenario: str,
+    add: tuple[str, ...],
+    remove: tuple[str, ...],
+    move: tuple[str, ...],
+    overrides: tuple[str, ...],
+    as_json: bool = False,
+) -> None:
+    """Show which coalitions can halt or fork a network, and its expected downtime per year.
+
+    With --add, --remove or --move, shows both the current and the changed validator set. Downtime
+    requires failure and repair times in the scenario's reliability table; only leader failures are
+    then simulated.
+    """
+    from chainsim.api.seats import Seats
+
+    loaded = load(scenario, overrides)
+    found = Seats(loaded, add, remove, move)
+    for warning in found.warnings:
+        output.note(f"note: {warning}")
+    if as_json:
+        output.write_json(found.report)
+    else:
+        _show(loaded, found)
+        output.line("To see what a group could do to a market, use the command attack.")
+
+
+def _show(scenario: Scenario, found: Seats) -> None:
+    from chainsim.report.terminal.downtime import assumptions_view, downtime_view
+    from chainsim.report.terminal.seats import committee_view, placement_warning
+    from chainsim.results.figures.validators.coalitions import leaders_among
+
+    console = output.console()
+    for name, members in found.sets.items():
+        if name == "changed":
+            console.print()
+        label = name if len(found.sets) > 1 else ""
+        console.print(committee_view(scenario, members, label))
+        if warning := placement_warning(members, found.fault_bound):
+            console.print(warning, style="yellow")
+        if found.downtime:
+            leaders = leaders_among(scenario, (member.id for member in members))
+            console.print(downtime_view(found.downtime[name], len(leaders)))
+    if found.downtime:
+        console.print(assumptions_view(found.downtime.values()))

@@ -1,0 +1,1 @@
+"""The commands of the section "Operate real nodes" of ``--help``."""

@@ -1,0 +1,112 @@
+"""The options of ``chainsim deploy`` that start a successor network."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from chainsim.cli.common import output
+from chainsim.cli.common.scenario_argument import load_recorded
+from chainsim.processes.deployed.folder import address
+from chainsim.processes.recovery import definition, move
+from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
+from chainsim.processes.recovery.rehearsal import rehearse
+from chainsim.protocols.external.commands import require_internal
+from chainsim.results.storage import run_folder
+from chainsim.support.exit_codes import Refused
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import RULES_VERSION
+from nodes.ledger.succession import first_state
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
+
+WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor by collect."
+
+
+def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -> None:
+    """Defines the successor network of a deployment or run, and prints what was not recovered."""
+    first = paths[0]
+    is_run = run_folder.means_last(str(first)) or (first / run_folder.SUMMARY).exists()
+    if len(paths) == 1 and is_run:
+        run = run_folder.find(str(first))
+        scenario = load_recorded(run, to_run=True)
+        require_internal(scenario.consensus.protocol, "deploy")
+        _describe(rehearse(scenario, run, out, hosts, port))
+        if scenario.expect.checks:
+            output.note(WITHOUT_CHECKS)
+        output.note(f"Start each validator: {output.invocation()} node {out}/NAME")
+        return
+    if hosts:
+        raise Refused("--hosts: survivors keep their addresses; give a new one with --replace")
+    _describe(definition.recover(paths, out))
+    output.note(
+        "Send the file to every institution, which then runs:\n"
+        f"  {output.invocation()} deploy --apply {out / SUCCESSOR} --out FOLDER"
+    )
+
+
+def replace(name: str, out: Path, hosts: Sequence[str], port: int) -> None:
+    """Creates a new folder and keys for an institution whose folder was destroyed."""
+    if len(hosts) > 1:
+        raise Refused("--hosts: with --replace, name only this validator's machine")
+    move.new_member(name, out, str(address(hosts[0], "--hosts", port)) if hosts else "")
+    output.write(f"{out / name / MEMBER}\n")
+    output.note("This file has the new public keys. Send it to the operator who runs --recover.")
+
+
+def apply(file: Path, folder: Path) -> None:
+    """Moves one node's folder to the successor network that ``file`` defines."""
+    from chainsim.chain.later_genesis import hint_for_files
+
+    found = definition.read(file, Definition)
+    if found.genesis.hash.hex() != found.chain and (hint := hint_for_files(file, kind=Definition)):
+        raise Refused(f"the successor's genesis doesn't have the hash that is stated for it{hint}")
+    answers = move.apply(found, folder)
+    _describe(found)
+    output.write("".join(f"{line}\n" for line in answers))
+    output.note(f"{folder} now belongs to chain {found.chain[:16]}.")
+
+
+def warn_of_old_rules(version: int, remedy: str) -> None:
+    """Warns of each way in which a party can abuse the rules under which a new network starts."""
+    rules = RuleSet(version)
+    risks = []
+    if not rules.joint_admission:
+        risks.append(
+            "the licensor or the central bank can register its own co-signer and take over the "
+            "ledger"
+        )
+    if not rules.protected_names:
+        risks.append("a bank can open an account that receives money meant for another party")
+    if risks:
+        output.note(
+            f"warning: under rules version {version}, {'. Also, '.join(risks)}. "
+            f"{remedy}; see docs/upgrading.md."
+        )
+
+
+def _describe(found: Definition) -> None:
+    last = found.genesis.predecessor
+    assert last
+    lines = [
+        f"Successor {found.chain}",
+        f"Validators: {', '.join(found.genesis.committee.ids)}",
+        (
+            f"It continues chain {last.chain.hex()[:16]} after block {last.height} "
+            f"(checkpoint {found.checkpoint}; certified blocks: {last.height - found.checkpoint})."
+        ),
+        *found.notes,
+    ]
+    for block in found.in_doubt:
+        how = "prepared" if block.prepared else "proposed"
+        lines.append(f"In doubt, and left out: block {block.height} ({how})")
+        if block.transactions is None:
+            lines.append("  no survivor has its transactions")
+        for it in block.transactions or ():
+            lines.append(f"  request {it.number} of {it.sender}: {it.content}")
+    if not found.in_doubt:
+        lines.append("No block is in doubt.")
+    lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
+    output.write("".join(f"{line}\n" for line in lines))
+    version = first_state(found.genesis).values.get(RULES_VERSION) or RULES_V1
+    warn_of_old_rules(version, f"Send RULES_UPGRADE with version = {LATEST_RULES}")

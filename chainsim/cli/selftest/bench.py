@@ -1,0 +1,96 @@
+"""``chainsim bench``: measures the speed of the simulator on this machine."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import rich_click as click
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.installation import run_from_checkout
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.output_files import write_or_refuse
+from scenarios.errors import did_you_mean
+
+
+@click.command("bench")
+@click.argument("rows", nargs=-1)
+@click.option(
+    "--all",
+    "everything",
+    is_flag=True,
+    help="Include the long rows, except a million holders and etcd: hours on a slow machine.",
+)
+@click.option(
+    "--growth",
+    is_flag=True,
+    help="Compare the cost per unit of workloads at sizes N and 10 N. Needs a clone.",
+)
+@click.option("--list", "listing", is_flag=True, help="List the rows, measure nothing.")
+@click.option("--save", type=click.Path(path_type=Path), metavar="FILE", help="Save the results.")
+@click.option(
+    "--compare",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="Compare with saved results.",
+)
+@options.as_json
+def command(
+    rows: tuple[str, ...],
+    everything: bool,
+    growth: bool,
+    listing: bool,
+    save: Path | None,
+    compare: Path | None,
+    as_json: bool,
+) -> int:
+    """Measure how much CPU time a decision, a run or a transaction takes on this machine.
+
+    ROWS are names from --list. Without any, all short rows are measured. With --growth,
+    ROW=N sets a row's size.
+    """
+    if save is not None:
+        options.refuse_unwritable(save)
+    if growth:
+        if everything or compare is not None:
+            raise click.UsageError("--all and --compare don't apply to --growth")
+        given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
+        return run_from_checkout("bench --growth", "tools.growth.command", given)
+
+    from chainsim.benchmark import runner, table
+    from chainsim.benchmark.catalogue import ENTRIES, default_rows
+    from chainsim.benchmark.measure import BenchmarkFailed
+
+    if listing:
+        for name, entry in ENTRIES.items():
+            output.write(f"{name:<24}{entry.about}{' (long)' if entry.long else ''}\n")
+        return ExitCode.OK
+    for name in rows:
+        if name not in ENTRIES:
+            raise click.UsageError(f'unknown row "{name}"{did_you_mean(name, ENTRIES)}; see --list')
+    try:
+        before = {} if compare is None else {row.name: row for row in runner.read(compare).rows}
+    except runner.NotSaved as problem:
+        raise click.UsageError(str(problem)) from problem
+    wanted = rows or default_rows(long=everything)
+    if not as_json:
+        output.write(table.HEADER + ("  change\n" if before else "\n"))
+    found = []
+    for name in wanted:
+        try:
+            row = runner.measured(name)
+        except BenchmarkFailed as problem:
+            output.note(str(problem))
+            return ExitCode.EXPECTATION
+        found.append(row)
+        if not as_json:
+            output.write(table.line(row, before.get(name)) + "\n")
+        if save is not None:  # Save after each row, so that an interrupt loses only one.
+            write_or_refuse(save, runner.encoded(tuple(found)))
+    if as_json:
+        output.write_file(runner.encoded(tuple(found)).decode())
+        return ExitCode.OK
+    if before:
+        for text in (*table.differences(tuple(found), before), table.NOISE):
+            output.write(text + "\n")
+    return ExitCode.OK

@@ -1,0 +1,1 @@
+"""The commands of the section "Study a run" of ``--help``."""

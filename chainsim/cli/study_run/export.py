@@ -1,0 +1,233 @@
+"""``chainsim export``: a run's ledger for other tools."""
+
+from __future__ import annotations
+
+import json
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+import msgspec
+import rich_click as click
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.scenario_argument import load_recorded
+from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import is_validator
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_file
+from chainsim.support.system.files import require_valid_name
+
+if TYPE_CHECKING:
+    from chainsim.chain.entries import Chain
+    from nodes.ledger.genesis import Genesis
+
+FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
+_SUFFIXES = {"goaml": ".xml", "genesis": ".json"}
+
+
+@click.command("export")
+@options.recorded_run
+@click.option(
+    "--format",
+    "format_",
+    type=click.Choice(FORMATS),
+    required=True,
+    help="Double-entry books, reports for the Financial Monitoring Unit, or tables: csv for "
+    "programs, xlsx for spreadsheets. Tables give amounts in minor units, such as cents. "
+    "genesis is the file against which proofs are verified.",
+)
+@click.option(
+    "-o",
+    "--output",
+    "target",
+    type=click.Path(path_type=Path),
+    help="File or folder to write.  [default: export/ in the run folder; goaml: private/fmu/ "
+    "beside it]",
+)
+@options.file("--settings", "With goaml: a TOML file with the threshold and the authority's codes.")
+def command(run: str, format_: str, target: Path | None, settings: Path | None) -> int:
+    """Export the ledger of a run or validator for other tools.
+
+    RUN is a path, a unique prefix of a name in runs/, @last, or a validator's folder. goaml reports
+    are confidential: the files are readable only by their owner and are never written into the run
+    folder. A validator's chain is verified first; for a run's chain, use chainsim verify.
+
+    A validator's export needs neither keys nor traces. If a block is wrong, it writes nothing and
+    exits with 1. It also exits with 1 if data/ is damaged or the archive has a gap; with a gap, csv
+    and xlsx still have correct balances.
+    """
+    from chainsim.chain.source import Damage
+
+    if settings is not None and format_ != "goaml":
+        raise Refused("--settings requires --format goaml")
+    if target is not None:
+        options.refuse_other_format(target, _SUFFIXES.get(format_, f".{format_}"))
+        with output.writing(target):
+            require_valid_name(target)
+    if format_ == "genesis":
+        return _export_genesis(run, target)
+    opened = _of_validator(Path(run), format_) if is_validator(Path(run)) else _of_run(run)
+    try:
+        with opened as source, output.writing(target or source.folder):
+            written = _write(format_, source, target, settings)
+    except Damage as damage:
+        output.note(f"Nothing was exported, because the chain in {run} fails verification:")
+        output.note(f"{damage}. Export another validator's folder.")
+        return ExitCode.EXPECTATION
+    for path in written:
+        click.echo(path)
+    if not written:
+        output.note("nothing to write")
+    if source.gap:
+        output.note(f"{source.gap}.")
+    return 1 if source.gap else 0
+
+
+def _export_genesis(run: str, target: Path | None) -> int:
+    from chainsim.api.chains import block_source, read_genesis
+    from chainsim.chain.later_genesis import hint_for_files
+    from chainsim.chain.proofs.wording import DISCLOSURE
+    from chainsim.chain.source import Damage
+
+    folder = Path(run)
+    if is_validator(folder):  # it has a genesis before it has any block
+        genesis = read_genesis(folder / run_folder.GENESIS)
+        hint = hint_for_files(folder / run_folder.GENESIS)
+    else:
+        folder = run_folder.find(run)
+        try:
+            with block_source(folder) as source:
+                genesis, hint = source.origin.genesis, source.origin.later_release
+        except Damage as damage:
+            output.note(f"Nothing was exported, because the chain in {run} is damaged: {damage}.")
+            return ExitCode.EXPECTATION
+    path = target or folder / "export" / run_folder.GENESIS
+    with output.writing(path):
+        # In a run's folder, this name marks the keys as a deployment's. A node boots from it.
+        has_chain = is_validator(path.parent) or (path.parent / run_folder.CHAIN).exists()
+        if has_chain and path.name == run_folder.GENESIS:
+            raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        # It is ASCII, because a shell that garbles one accented name would change the chain's id.
+        write_file(path, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii"))
+    click.echo(path)
+    if hint:
+        output.note(f"warning: the export is incomplete{hint}.")
+    output.note(f"This begins chain {genesis.hash.hex()[:8]}. {DISCLOSURE}")
+    return ExitCode.OK
+
+
+class _Source(NamedTuple):
+    folder: Path
+    database: Path | None
+    """None for a run of the protocol alone, for which release 0.9.0 stored no database."""
+    genesis: Callable[[], Genesis]
+    gap: str = ""
+    """A description of the blocks that the exported chain lacks."""
+
+
+@contextmanager
+def _of_run(run: str) -> Iterator[_Source]:
+    from chainsim.api.chains import read_genesis
+    from chainsim.chain.schema import NO_LEDGER
+    from consensus.protocol import without_users_code
+    from scenarios.market.genesis import make_genesis
+    from scenarios.support.keys import Keys
+
+    folder = run_folder.find(run)
+    with without_users_code():
+        scenario = load_recorded(folder)
+    _warn_of_fork(folder)
+    if (stored := folder / run_folder.GENESIS).is_file():  # a successor's isn't its scenario's
+        yield _Source(folder, folder / run_folder.CHAIN, lambda: read_genesis(stored))
+        return
+
+    @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
+    def genesis() -> Genesis:
+        return make_genesis(scenario, Keys(scenario.seed, "fast"))
+
+    database = None if scenario.schedule is not None else folder / run_folder.CHAIN
+    if database is None:
+        output.note(f"The export is empty, because {NO_LEDGER}.")
+    yield _Source(folder, database, genesis)
+
+
+def _warn_of_fork(folder: Path) -> None:
+    """A run's database has one branch, even if the validators hold several."""
+    from chainsim.api.chains import stored_summary
+    from chainsim.results.wording.branches import headline, scope_with_holders
+
+    summary = stored_summary(folder)
+    if summary is None:  # the ledger can be exported without it
+        return
+    if fork := summary.fork:
+        output.note(f"{headline(fork)}. The export shows it {scope_with_holders(fork)}.")
+    elif summary.has_unrecorded_fork:
+        output.note("the ledger forked, so validators may hold other balances than the export")
+
+
+@contextmanager
+def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
+    from chainsim.processes.deployed.export import write_database
+    from chainsim.processes.deployed.folder import validator_folder
+    from chainsim.processes.deployed.stored_chain import StoredChain
+
+    with options.refusing(), tempfile.TemporaryDirectory(prefix="chainsim-") as scratch:
+        stored = StoredChain(validator_folder(path))
+        database = Path(scratch, run_folder.CHAIN)
+        gap = write_database(stored, database)
+        if gap and format_ not in ("csv", "xlsx"):
+            raise Refused(f"{gap}. {format_} needs every block; csv and xlsx don't")
+        if gap:
+            gap += (
+                ". The balances are complete and verified. The other tables are not: the blocks "
+                "after a gap can't be executed again"
+            )
+        gap = ". ".join(filter(None, (gap, stored.doubtful_end())))
+        output.note(f"the chain of {stored.folder.id} up to block {stored.height}")
+        yield _Source(path.resolve(), database, lambda: stored.folder.spec.genesis, gap)
+
+
+def _write(format_: str, origin: _Source, target: Path | None, settings: Path | None) -> list[Path]:
+    from chainsim.chain.entries import read_chain
+    from chainsim.chain.export import beancount, goaml, tables, workbook
+
+    folder, source, exports = origin.folder, origin.database, origin.folder / "export"
+    if format_ == "csv":
+        return tables.write_tables(source, target or exports)
+    if format_ == "xlsx":
+        return workbook.write_workbook(source, target or exports / "chain.xlsx")
+    chain = read_chain(source)
+    genesis = origin.genesis()
+    if format_ == "goaml":
+        place = target or folder.absolute().parent / goaml.PRIVATE / folder.name
+        if place.absolute().is_relative_to(folder.absolute()):
+            raise Refused(f"{place} is in the run folder: write confidential reports elsewhere")
+        return _write_goaml(chain, genesis, place, settings)
+    start, decimals = genesis.first_business_day, dict(genesis.decimals)
+    text = beancount.journal(chain, folder.name, start, genesis.currencies, decimals)
+    path = target or exports / "journal.beancount"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_file(path, text)
+    return [path]
+
+
+def _write_goaml(chain: Chain, genesis: Genesis, place: Path, file: Path | None) -> list[Path]:
+    """Writes the reports that are due, and says which defaults applied and what was left out."""
+    from chainsim.chain.export import goaml, goaml_xml
+    from chainsim.chain.export.goaml_settings import Settings, read_settings
+
+    settings = Settings() if file is None else read_settings(file)
+    found = goaml.reports(chain, genesis, settings)
+    currency = settings.currency or genesis.currency
+    for other in sorted(goaml.cash_currencies(chain)):
+        if other == currency:
+            output.note(f"cash is reported from {settings.threshold_in(currency):,f} {currency}")
+        else:
+            output.note(f'cash in {other} is left out; to report it, set currency = "{other}"')
+    if found and file is None:
+        output.note("the codes are placeholders; give those of your authority with --settings")
+    return goaml.write_reports(found, place, goaml_xml.as_xml)

@@ -1,0 +1,150 @@
+"""``chainsim report``: renders a recorded run as an HTML page, a Perfetto trace or charts."""
+
+from __future__ import annotations
+
+import sys
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import rich_click as click
+from click.exceptions import Exit
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.scenario_argument import reading_recorded
+from chainsim.results.storage import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
+from scenarios.support import shell
+
+if TYPE_CHECKING:
+    from chainsim.report.replay.observed import Observed
+    from scenarios.schema import Scenario
+
+SLIDES = {"pdf": "charts.pdf", "png": "charts.png", "svg": "charts.svg"}
+FORMATS = {"html": run_folder.REPORT, "perfetto": run_folder.PERFETTO, **SLIDES}
+"""Format -> default file name in the run folder."""
+
+
+def needs_extra(purpose: str, library: str = "Bokeh") -> None:
+    """Raises ``Refused``, with install advice, if a library of the ``report`` extra is missing."""
+    if find_spec(library.lower()) is not None:
+        return
+    raise Refused(
+        f"{purpose} needs {library}, which isn't installed: in a clone of chainsim, run "
+        f'`make report` or `{shell.program(sys.executable)} -m pip install ".[report]"`.'
+    )
+
+
+@click.command("report")
+@options.recorded_run
+@options.written_file("Output file.  [default: report.html, perfetto.json or charts.* in RUN]")
+@click.option(
+    "--format",
+    "format_",
+    type=click.Choice(list(FORMATS)),
+    help="A page that opens offline, a trace for ui.perfetto.dev, or charts for slides.  "
+    "[default: by the extension of -o, or html]",
+)
+@options.external
+def command(run: str, target: Path | None, format_: str | None) -> None:
+    """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
+
+    RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
+    messages. If the replay differs, or the run has thousands of blocks, the page shows the recorded
+    data and lists what is missing.
+
+    Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
+    """
+    format_ = _format_of(target, format_)
+    folder = run_folder.find(run)
+    target = target or folder / FORMATS[format_]
+    if format_ == "html" and _is_protocol_alone(folder):
+        _account(folder, target)
+        return
+    if format_ in SLIDES:
+        needs_extra("A chart", "Matplotlib")
+    if format_ != "perfetto":
+        needs_extra("A report")
+    options.refuse_unwritable(target)
+    if format_ in SLIDES:
+        _slides(folder, target)
+        return
+    with reading_recorded(folder) as (scenario, lost_code):
+        observed = _observed(scenario, folder, lost_code, slices=format_ == "perfetto")
+        text = _render(observed, format_)
+    write_or_refuse(target, text)
+    recording = observed.recording
+    if recording is None:
+        output.note(str(observed.messages.thinning))
+    else:
+        output.note(f"Drawn from the recording: {recording.why}.\nMissing: {recording.missing}.")
+    output.write(f"{target}\n")
+
+
+def _format_of(target: Path | None, stated: str | None) -> str:
+    """The stated format, or else that of the extension. Raises ``Refused`` if they disagree."""
+    if target is None:
+        return stated or "html"
+    by_suffix = {Path(file).suffix: name for name, file in FORMATS.items()}
+    implied = by_suffix.get(target.suffix.lower(), "html")
+    format_ = stated or implied
+    if format_ in SLIDES and format_ != implied:
+        raise Refused(f"-o {target}: expected a name that ends in .{format_}")
+    options.refuse_other_format(target, Path(FORMATS[format_]).suffix)
+    return format_
+
+
+def _is_protocol_alone(folder: Path) -> bool:
+    from chainsim.runs.replay import recorded_of
+
+    recorded = recorded_of(folder)
+    return recorded is not None and recorded.schedule is not None
+
+
+def _account(folder: Path, target: Path) -> None:
+    """Write the page of a run of the protocol alone, from its recorded account."""
+    from chainsim.report.pages.account_page import account_page
+    from chainsim.report.replay.observed import read_summary
+
+    summary = read_summary(folder)
+    assert summary.schedule
+    write_or_refuse(target, account_page(summary, summary.schedule))
+    output.write(f"{target}\n")
+
+
+def _slides(folder: Path, target: Path) -> None:
+    from chainsim.chain.schema import NO_LEDGER
+    from chainsim.report.exports.slides import read_run, write
+
+    with output.writing(target), output.drawing():
+        run = read_run(folder, folder.name)
+        found = write([run], target)
+    if run.summary.schedule:
+        output.note(f"The charts are empty, because {NO_LEDGER}.")
+    output.write("".join(f"{path}\n" for path in found))
+
+
+def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
+    from chainsim.cli.common.progress import watching
+    from chainsim.report.replay.observed import Diverged, Stopped, observe
+
+    try:
+        with watching(scenario) as progress:
+            return observe(scenario, folder, progress, slices=slices, lost_code=lost_code)
+    except Stopped:
+        output.note("Interrupted: no report was written.")
+        raise Exit(ExitCode.INTERRUPTED) from None
+    except Diverged as error:
+        output.note(f"{folder}: {error}\nNo report was written: the files are from different runs.")
+        raise Exit(ExitCode.DIVERGED) from None
+
+
+def _render(observed: Observed, format_: str) -> str:
+    if format_ == "perfetto":
+        from chainsim.report.exports.perfetto import trace
+
+        return trace(observed)
+    from chainsim.report.pages.page import page
+
+    return page(observed)

@@ -1,0 +1,149 @@
+"""``chainsim show``: browses a stored chain, or describes a scenario without running it."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from pathlib import Path
+
+import rich_click as click
+
+from chainsim.cli.common import options, output, own_protocol
+from chainsim.cli.common.scenario_argument import complete, load
+from chainsim.results.storage import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
+from scenarios.support import shell
+from scenarios.support.data_files import shipped
+
+
+@click.command("show")
+@click.argument("scenario", metavar="RUN|NAME|FILE", shell_complete=complete)
+@click.argument("what", nargs=-1, metavar="[WHAT]")
+@options.as_json
+@click.option("--all", "is_whole", is_flag=True, help="Don't cut the long lists of a chain.")
+@options.file(
+    "--proof", "Write a proof of the transaction or holdings WHAT, which verify checks offline."
+)
+@options.overrides("Override a scenario value.")
+@click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
+@options.external
+def command(
+    scenario: str,
+    what: tuple[str, ...],
+    as_json: bool,
+    is_whole: bool,
+    proof: Path | None,
+    overrides: tuple[str, ...],
+    toml: bool,
+) -> int:
+    """Show the blocks, transactions and accounts of a run, or describe a scenario.
+
+    RUN is @last, a path, a unique prefix of a name in runs/, or a stopped validator's folder.
+    Without WHAT, it lists the blocks, and suggests what to open next. WHAT is:
+
+    \b
+    3, 10-20, a hash       a block, or a range of blocks
+    bank-a#3, a reference  a transaction and its life
+    bank-a, bank-a/cash    the statements of a party or an account
+    TB-91, PKR             an asset's terms, supply and holders
+    programme              all tokens, the use of the cap, and the licences
+    refused, slowest       a list; also unsettled, transactions, accounts, assets
+
+    For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or
+    fork the network.
+    """
+    folder = _folder(scenario, wants_chain=bool(what or proof) or as_json or is_whole)
+    if folder is None:
+        _show_scenario(scenario, overrides, toml=toml)
+    elif overrides or toml or own_protocol.COMMAND.get():
+        file = folder / run_folder.SCENARIO
+        raise Refused(f"--set, --toml and --exec need a scenario, such as {file}")
+    else:
+        from chainsim.chain.source import Damage
+
+        try:
+            _browse(folder, scenario, " ".join(what), proof, as_json=as_json, is_whole=is_whole)
+        except Damage as damage:
+            output.note(f"The chain in {folder} fails verification:")
+            other = "validator's folder" if run_folder.is_validator(folder) else "copy of the run"
+            output.note(f"{damage}. Use another {other}.")
+            return ExitCode.EXPECTATION
+    return ExitCode.OK
+
+
+def _folder(argument: str, *, wants_chain: bool) -> Path | None:
+    """The run or validator that an argument names; None if it stands for a scenario."""
+    path = Path(argument)
+    if path.name == run_folder.CHAIN:
+        return run_folder.find(run_folder.as_argument(path.parent))
+    try:
+        is_folder = path.is_dir()
+        is_file = not is_folder and (path.suffix == ".toml" or path.exists())
+        is_deployed = run_folder.is_validator(path)
+        has_runs = any(name.startswith(argument) for name in run_folder.finished())
+    except OSError:  # whatever opens the path next reports this
+        is_folder = is_file = is_deployed = has_runs = False
+    is_scenario = is_file or argument in shipped()
+    if is_scenario and not wants_chain:
+        if has_runs:
+            command = f"{output.invocation()} show {shell.quote(argument)} blocks"
+            output.note(f"This is the scenario. For the chain of its run, use: {command}")
+        return None
+    if is_deployed:
+        return path
+    try:
+        return run_folder.find(argument)
+    except run_folder.RunNotFound:
+        if is_scenario and not has_runs:
+            raise Refused(
+                f"{argument} is a scenario, but WHAT, --json, --all and --proof need a run. "
+                f"Run it, and then use: {output.invocation()} show {shell.quote(run_folder.LAST)}"
+            ) from None
+        if wants_chain or has_runs or run_folder.means_last(argument) or is_folder:
+            raise
+    return None  # the loader names the nearest scenario
+
+
+def _browse(
+    folder: Path, argument: str, what: str, proof: Path | None, *, as_json: bool, is_whole: bool
+) -> None:
+    from chainsim.api.browsing import chain_of_run, chain_of_validator
+    from chainsim.chain.browse.values import ROWS, Blocks
+    from chainsim.report.terminal.browsing import ScreenView
+    from chainsim.simulation.scheduler import gc_disabled
+
+    with ExitStack() as stack:
+        if run_folder.is_validator(folder):
+            with options.refusing():
+                chain = stack.enter_context(chain_of_validator(folder))
+        else:
+            chain = chain_of_run(folder)
+        stack.enter_context(gc_disabled())  # the rows of a long chain all stay in use
+        value = chain.find(what)
+        if proof is not None:
+            from chainsim.cli.common.proofs import write_proof
+
+            write_proof(folder, argument, value, proof, as_json=as_json)
+            if not as_json:
+                output.name_run(folder, argument)
+            return
+        if as_json:
+            output.write_json(value)
+            return
+        screen = value.screen(None if is_whole else ROWS)
+    output.console().print(ScreenView(screen))
+    output.name_run(folder, argument)
+    if isinstance(value, Blocks) and value.blocks:
+        output.line(f"\nOpen one with:\n  {output.invocation()} show {shell.quote(argument)} NAME")
+
+
+def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> None:
+    loaded = load(scenario, overrides, files=output.note if toml else output.line)
+    if toml:
+        from scenarios.loader import resolved_toml
+
+        output.write_file(resolved_toml(loaded))
+        return
+    from chainsim.processes.local.feasibility import simulated_only
+    from chainsim.report.terminal.scenario import ScenarioView
+
+    output.console().print(ScenarioView(loaded, simulated_only(loaded)))

@@ -1,0 +1,1 @@
+"""The commands of the section "Write and run a scenario" of ``--help``."""

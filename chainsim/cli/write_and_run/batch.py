@@ -1,0 +1,131 @@
+"""``chainsim run`` with several files, a folder or several seeds: one line per run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from rich.text import Text
+
+from chainsim.api import junit
+from chainsim.cli.common import options, output, own_protocol
+from chainsim.cli.common.crash_messages import disk_full_message, internal_error
+from chainsim.cli.common.run_output import next_steps, show
+from chainsim.cli.write_and_run.run_request import Request
+from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
+from chainsim.report.wording.outcome.complaints import complaints
+from chainsim.report.wording.outcome.verdict import notes, verdict
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.storage.run_folder import as_argument
+from chainsim.results.values.summary import RunSummary
+from chainsim.runs.recorded import RunFailed
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.text.quantities import plural
+from scenarios.loader import shipped
+from scenarios.schema import Scenario
+
+
+def is_folder(argument: str) -> bool:
+    """Whether an argument means a folder; a shipped scenario's name never does."""
+    return bool(argument) and argument not in shipped() and Path(argument).is_dir()
+
+
+def _expanded(arguments: Sequence[str]) -> list[str]:
+    """The arguments without repeats, and each folder replaced by its scenario files."""
+    found = []
+    for argument in arguments:
+        if not is_folder(argument):
+            found.append(argument)
+            continue
+        files = sorted(it for it in Path(argument).glob("[!.]*.toml") if not it.is_dir())
+        if not files:
+            raise Refused(f"{argument} has no .toml files; name subfolders separately")
+        found += map(as_argument, files)
+    return list(dict.fromkeys(found))
+
+
+def command(
+    request: Request,
+    load: Callable[[str], Scenario],
+    run: Callable[[str, Scenario], RunSummary],
+    suites: list[junit.Suite],
+) -> ExitCode:
+    """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
+    from chainsim.studies.stress.runs import seeded  # a single run needs no worker processes
+
+    loaded = _loaded(_expanded(request.sources), load)
+    planned = [(source, it) for source, first in loaded for it in seeded(first, request.seeds)]
+    summaries, errors, codes = [], [], []
+    for source, scenario in planned:
+        name = suite_name(source, scenario)
+        if ExitCode.INTERRUPTED in codes:
+            suites.append(junit.unfinished(name, "skipped", "not run, because of an interruption"))
+            continue
+        own_protocol.note_loaded(scenario)
+        try:
+            summary = run(source, scenario)
+        except (RunFailed, KeyboardInterrupt) as error:
+            if isinstance(error, RunFailed):
+                message = disk_full_message(error) or internal_error(error)
+                codes.append(ExitCode.INTERNAL)
+            else:
+                message = "Interrupted."
+                codes.append(ExitCode.INTERRUPTED)
+            output.note(f"{name}: {message}")
+            errors.append({"source": source, "seed": scenario.seed, "message": message})
+            suites.append(junit.unfinished(name, "error", message))
+            continue
+        summaries.append(summary)
+        codes.append(ExitCode(summary.exit_code))
+        suites.append(junit.of_run(name, summary, scenario.expect))
+        if not request.as_json:
+            _print(name, summary, scenario, shows_load=request.tests_load)
+    code = decisive(codes)
+    if request.as_json:
+        output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})
+    else:
+        failed = sum(each not in (ExitCode.OK, ExitCode.INTERRUPTED) for each in codes)
+        left = len(planned) - failed - codes.count(ExitCode.OK)
+        total = f"{failed} of {plural(len(planned), 'run')} failed"
+        output.console().print(total + (f", {left} not finished" if left else ""), style="bold")
+    return code
+
+
+def suite_name(source: str, scenario: Scenario) -> str:
+    """The name of a run in the list of results and in JUnit XML."""
+    return f"{source.removeprefix('./')}, seed {scenario.seed}"
+
+
+def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tuple[str, Scenario]]:
+    """Loads all scenarios. Raises ``Refused`` with the errors of all of them."""
+    loaded, problems = [], []
+    for source in sources:
+        try:
+            loaded.append((source, load(source)))
+        except Refused as error:
+            problems.append(str(error) if str(error).startswith(source) else f"{source}: {error}")
+    if problems:
+        raise Refused("\n".join(problems))
+    return loaded
+
+
+def _print(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bool) -> None:
+    if options.is_verbose():
+        show(summary, scenario, as_json=False)
+        return
+    from chainsim.report.terminal.tables import row_grid
+    from chainsim.report.wording.summary.rows import load_rows
+
+    console = output.console()
+    marks = ASCII if console.options.ascii_only else UNICODE
+    tone = outcome_of(summary).tone
+    mark = Text(marks.of(tone), COLOURS[tone])
+    console.print(Text.assemble(mark, f" {name}: {verdict(summary)}"), soft_wrap=True)
+    if shows_load:
+        console.print(row_grid(list(load_rows(summary)), console))
+    for note in notes(summary):
+        console.print(Text(f"    {note}", "dim"), soft_wrap=True)
+    if not summary.ok and summary.ended != "interrupted":
+        steps = (f"{purpose}: {line}" for purpose, line in next_steps(summary)[:1])
+        for line in (*complaints(summary, scenario.expect), *steps):
+            console.print(f"    {line}", soft_wrap=True)

@@ -1,0 +1,90 @@
+"""The options of ``chainsim run`` that change a scenario without a file."""
+
+from __future__ import annotations
+
+import os
+import textwrap
+from collections.abc import Sequence
+from typing import Final
+
+from chainsim.cli.common import output
+from chainsim.cli.common.scenario_argument import load
+from chainsim.support.exit_codes import Refused
+from nodes.byzantine import BEHAVIOURS
+from scenarios.loader import shipped
+from scenarios.market.genesis_merge import merged
+from scenarios.reading.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
+from scenarios.reading.fault_line import EXAMPLES
+from scenarios.schema import ledger_nodes
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
+from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.shorthands import MAX_VALIDATORS
+
+_SYNTAX: Final = (
+    "A node can also be primary (the default), v0 for the first validator, v1 for the second, "
+    "all, role:exchange, city:karachi, a list like a,b, "
+    f"or a number of random validators. A fault begins at={DEFAULT_AT}, unless you give a time "
+    "like at=1m or at=10:15, or an event like when=committed when.count=20. It lasts to the end, "
+    "unless it has `for` or `until`."
+)
+
+
+def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
+    """The overrides that keep an open-ended market going while a user watches it."""
+    from chainsim.dashboard.drawing import terminal
+
+    if not terminal.usable() or any(parse_setting(text).field == "duration" for text in overrides):
+        return overrides
+    return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
+
+
+def sizes_of(text: str) -> list[str]:
+    """The numbers of ``--validators``. Raises ``Refused``."""
+    sizes = [size.strip() for size in text.split(",")]
+    if not set(sizes) <= {str(size + 1) for size in range(MAX_VALIDATORS)}:
+        raise Refused(
+            f"{VALIDATORS}: expected a number from 1 to {MAX_VALIDATORS}, or several like 4,7,10, "
+            f'got "{text}"'
+        )
+    return sizes
+
+
+def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
+    """Raises ``Refused`` if the shell seems to have split a fault's fields off as arguments."""
+    strays = [word for word in arguments if word not in shipped() and not os.path.lexists(word)]
+    kinds = [line for line in faults if line in EXAMPLES]
+    if strays and kinds:
+        line = shell.quote(" ".join((kinds[-1], *strays)))
+        raise Refused(f'there is no scenario "{strays[0]}"; a fault needs quotes: {FAULT} {line}')
+
+
+def with_options(
+    overrides: Sequence[str], sizes: Sequence[str], faults: Sequence[str]
+) -> tuple[str, ...]:
+    """The overrides with both options among them. The options add to an array that ``--set``
+    replaces, and any later ``--set`` can change what they added."""
+    added = [f"{FAULT}={line}" for line in faults]
+    if len(sizes) == 1:
+        added.insert(0, f"{VALIDATORS}={sizes[0]}")
+    place = 0
+    for index, override in enumerate(overrides):
+        if parse_setting(override).field in ("validators", "faults", "calendar.start"):
+            place = index + 1
+    return (*overrides[:place], *added, *overrides[place:])
+
+
+def print_fault_help(source: str, overrides: Sequence[str]) -> None:
+    """Prints an example of each kind of fault, and the names that a scenario's faults can use."""
+    scenario = load(source, overrides)
+    nodes = [node.id for node in ledger_nodes(scenario)]
+    clients = [party.id for party in merged(scenario).parties if party.id not in nodes]
+    output.write("Kinds of faults, with examples for the scenario sandbox:\n")
+    for kind in EXAMPLES:
+        output.write(f"  {example(kind)}\n")
+    for paragraph in (
+        f"Byzantine behaviours: {', '.join(sorted(BEHAVIOURS))}.",
+        f"Nodes of {scenario.name}: {listed(nodes, 30)}. Clients: {listed(clients, 30) or 'none'}.",
+        _SYNTAX,
+    ):
+        output.write(f"\n{textwrap.fill(paragraph, 79, break_on_hyphens=False)}\n")

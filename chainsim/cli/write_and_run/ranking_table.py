@@ -1,0 +1,82 @@
+"""The text of a ranked ``run --vary``: the worst runs, their commands, and each target's worst."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from rich.console import RenderableType
+from rich.text import Text
+
+from chainsim.cli.write_and_run.column_widths import (
+    Column,
+    fitting,
+    shortened,
+    table_of,
+    two_lines,
+    width_of,
+)
+from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.stress.findings.labels import DATED
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.tables import Grid, StressTables
+from chainsim.studies.stress.ranking import MAX_ASSETS, Ranking
+
+STYLES: Final = {"good": "dim", "warning": "yellow", "bad": "red"}
+
+
+def ranking_view(
+    ranking: Ranking, command: Callable[[RunRow], str], width: int
+) -> Iterator[RenderableType]:
+    """Yield the sections of the output; ``command`` gives the command line that repeats a run."""
+    for asset in ranking.assets[:MAX_ASSETS]:
+        if asset != ranking.assets[0]:
+            yield Text()
+        tables = StressTables(ranking, asset)
+        worst = tables.worst()
+        for grid in filter(None, (tables.alternatives(), worst, tables.targets())):
+            yield from _section(grid, width, is_numbered=grid is worst)
+        yield Text("To repeat a row", "bold")
+        for rank, row in enumerate(worst.rows, 1):
+            yield Text(f"{rank:2} {command(row)}", no_wrap=True, overflow="ignore")
+    remarks = list(notes(ranking))
+    anyway = StressTables(ranking, ranking.assets[0]).anyway() if ranking.is_money else []
+    if remarks or anyway:
+        yield Text()
+    if anyway:
+        yield Text(" ".join(anyway), STYLES["warning"])
+    for note in remarks:
+        yield Text(note.text, STYLES[note.tone])
+        if note.example:
+            yield Text(f"   {command(note.example)}", no_wrap=True, overflow="ignore")
+
+
+def _section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[RenderableType]:
+    ranks = [("", *map(str, range(1, len(grid.rows) + 1)))] * is_numbered
+    labels, omitted = grid.labels, list[Column]()
+
+    def figures() -> list[Column]:
+        return [(two_lines(it[0]), *it[1:]) for it in grid.figures if it not in omitted]
+
+    def room() -> int:
+        return width - sum(width_of(column) + 1 for column in (*ranks, *figures()))
+
+    if fitting(labels, room()) < len(labels):
+        labels = list(map(_without_year, labels))
+    for column in grid.optional:
+        if fitting(labels, room()) < len(labels):
+            omitted.append(column)
+    columns = [*ranks, *shortened(labels, max(room(), width // 4)), *figures()]
+    yield Text(grid.title, "bold")
+    yield table_of(columns, left=range(len(ranks), len(ranks) + len(labels)))
+    if omitted:
+        yield Text(f"A wider terminal also shows: {', '.join(it[0] for it in omitted)}", "dim")
+    yield from map(Text, (*grid.notes, ""))
+
+
+def _without_year(column: Column) -> Column:
+    """A column of dates without the year that they share; any other column unchanged."""
+    heading, *cells = column
+    if all(map(DATED.match, cells)) and len({it.partition("-")[0] for it in cells}) == 1:
+        return (heading, *(it.partition("-")[2] for it in cells))
+    return column

@@ -1,0 +1,363 @@
+"""``chainsim run``: runs a scenario, prints its summary and writes its run folder."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import rich_click as click
+from click import get_current_context
+from click.core import ParameterSource
+
+from chainsim.cli.common import dashboard, options, output
+from chainsim.cli.common.run_output import show
+from chainsim.cli.common.scenario_argument import complete, load
+from chainsim.cli.write_and_run.run_request import Request
+from chainsim.protocols.external.commands import require_internal
+from chainsim.runs.new_folder import removed_if_cut
+from chainsim.support.exit_codes import Refused
+
+if TYPE_CHECKING:
+    from chainsim.results.figures.run_result import RunResult
+    from chainsim.results.values.summary import RunSummary
+    from chainsim.runs.build import Simulation
+    from chainsim.simulation.status import Progress
+    from scenarios.schema import Scenario
+
+LEVELS = ("off", "milestones", "messages")
+
+OPTION_GROUPS = {
+    "Test throughput and latency": ["--rate", "--duration"],
+    "Change the scenario": [
+        "--validators",
+        "--fault",
+        "--protocol",
+        "--set",
+        "--seed",
+        "--seeds",
+        "--exec",
+    ],
+    "Choose the output": ["--verbose", "--json", "--junit", "--out", "--trace", "--help"],
+    "Choose how it runs": ["--live", "--speed", "--spec", "--real", "--skip-faults"],
+    "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--strict", "--jobs"],
+    "Find capacity": ["--limit", "--burst", "--time"],
+}
+"""The options of each purpose, in the order of ``--help``."""
+
+FIRST_STEPS = """Without a scenario, this is the small market "sandbox". Also try:
+  {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
+  {chainsim} run --rate 200/s --duration 20s
+  {chainsim} run programme --live    (a state's tokenised debt, gold and wheat)
+  {chainsim} run quick    (`list` shows all shipped scenarios)"""
+
+# The decorator option_panel would be simpler, but needs rich-click 1.9.
+_PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROUPS.items()]
+
+
+@click.command("run")
+@click.rich_config({"option_groups": {"*": _PANELS}})
+@click.argument("scenario", metavar="[NAME|FILE]...", nargs=-1, shell_complete=complete)
+@click.option(
+    "--rate",
+    metavar="200/s",
+    help="Offer this steady load, and print the rate served and the latency. 200,1000,3000 "
+    'compares rates. 500..5000 with --limit "p99 < 1s" finds the highest that is sustained. '
+    "A bare number is per second; 30/m is per minute.",
+)
+@click.option(
+    "--duration",
+    metavar="20s",
+    help="Length of the steady load: at least 2s, and at most 10 million transactions.  "
+    "[default: with --rate, 10s; for a range without faults, 2s]",
+)
+@click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
+@click.option(
+    "--fault",
+    "faults",
+    metavar="FAULT",
+    multiple=True,
+    help='Add a fault, as "KIND FIELD=VALUE ...". Repeatable. --fault help lists kinds and nodes.',
+)
+@click.option("--protocol", metavar="NAME", help="pbft, qbft or raft. pbft,raft compares them.")
+@click.option("--seed", type=int, metavar="N", help="Use this seed instead of the scenario's.")
+@options.overrides("Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins.")
+@options.out("Parent directory of the run folder.")
+@options.as_json
+@options.verbose
+@click.option(
+    "--trace",
+    "level",
+    type=click.Choice(LEVELS),
+    default="milestones",
+    help="Trace detail to record; does not affect the run.  [default: milestones]",
+)
+@click.option("--spec", is_flag=True, help="Also check the run against the specification of PBFT.")
+@click.option("--real", is_flag=True, help="Run real processes on this machine, over TCP and TLS.")
+@click.option(
+    "--skip-faults",
+    is_flag=True,
+    help="With --real: skip faults that need a simulated network.",
+)
+@click.option(
+    "--live", is_flag=True, help="Watch the run and inject faults in a full-screen dashboard."
+)
+@options.speed
+@click.option(
+    "--vary",
+    metavar="PATH=A,B,C",
+    multiple=True,
+    help="Run once for each value, or for each combination, and print a table. LOW..HIGH: search "
+    "for the highest value at which --limit holds. To find the worst outage, use chainsim "
+    "stress. To move a fault of your own, vary faults[0].node=every:party and "
+    "faults[0].at=every:2h.",
+)
+@click.option(
+    "--screen",
+    is_flag=True,
+    help="In a stress test: run the market without consensus, and only the worst outages in full.",
+)
+@click.option(
+    "--rank",
+    metavar="FIGURE",
+    help="With --vary: list the runs in which this figure is worst.  [default: in a stress test, "
+    "value_failed_or_late, or longest_wait without assets]",
+)
+@click.option(
+    "--limit",
+    "limits",
+    metavar="LIMIT",
+    multiple=True,
+    help='Fail unless a limit like "longest outage <= 3s" holds. Repeatable. With --vary '
+    "PATH=LOW..HIGH: find the highest value at which the last one holds without a growing backlog.",
+)
+@click.option(
+    "--burst",
+    is_flag=True,
+    help="With --limit: find the largest burst that queues absorb. The load stays as short as the "
+    "scenario has it, and the backlog may grow. Varying start, stop or duration implies it.",
+)
+@click.option(
+    "--time",
+    metavar="5m",
+    help="With --limit: stop after this time, with the bounds. Exits with 0, or with 2 if no value "
+    "was fully tested.",
+)
+@click.option(
+    "--seeds",
+    type=click.IntRange(1, 1000),
+    default=1,
+    help="Number of consecutive seeds for each scenario or value.  [default: 1]",
+)
+@click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
+@options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
+@click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
+@options.jobs_per_core("With --vary: worker processes.")
+@options.junit
+@options.external
+def command(
+    scenario: tuple[str, ...],
+    validators: str | None,
+    faults: tuple[str, ...],
+    protocol: str | None,
+    rate: str | None,
+    duration: str | None,
+    **given: Any,
+) -> int:
+    """Run a scenario and print a summary.
+
+    NAME is a shipped scenario; an argument with a / or ending in .toml is a file. A folder
+    stands for its .toml files. Several scenarios or seeds print one line per run.
+    Without a scenario, it runs the small market "sandbox":
+
+    \b
+    chainsim run --rate 200/s --duration 20s
+    chainsim run --rate 200,1000,3000 --validators 4,16 --duration 2s
+    chainsim run --rate 500..5000 --limit "p99 < 1s"
+    chainsim run --validators 10 --fault "crash node=primary at=5s for=10s"
+    chainsim run --validators 10 --fault "crash nodes=v8,v9"
+    chainsim run --fault "partition groups=ministry,exchange-a for=10s"
+    chainsim run --fault "byzantine node=primary behaviour=equivocate"
+    chainsim run --live
+
+    To watch the issue and trading of a state's tokenised debt, gold and wheat:
+
+    \b
+    chainsim run programme --live
+    """
+    from chainsim.api.junit import of_run
+    from chainsim.cli.common.junit_file import collecting
+    from chainsim.cli.write_and_run import batch, by_hand, load_options
+    from scenarios.reading.by_hand import LIMIT, OPEN_ENDED, SANDBOX
+
+    request = Request(sources=scenario or (SANDBOX,), **given)
+    sources, overrides, vary = request.sources, request.overrides, request.vary
+    with collecting(request.junit, " ".join(scenario) or SANDBOX) as suites:
+        sizes = [] if validators is None else by_hand.sizes_of(validators)
+        sets_load = rate is not None or duration is not None
+        by_hand.refuse_unquoted(sources, faults)
+        if {"help", "list"}.intersection(faults):
+            by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
+            return 0
+        if protocol and "," in protocol:
+            vary = (f"consensus.protocol={protocol}", *vary)
+        elif protocol:
+            overrides = (f"consensus.protocol={protocol}", *overrides)
+        if len(sizes) > 1:
+            vary = (f"validators={validators}", *vary)
+        if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
+            stated, overrides = overrides, by_hand.for_dashboard(overrides)
+            request = replace(request, is_lengthened=overrides != stated)
+        elif request.real and sources == (SANDBOX,):  # real processes can't skip its idle end
+            overrides = ("stop_early=true", *overrides)
+        overrides = by_hand.with_options(overrides, sizes, faults)
+        request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
+        request = load_options.applied(request, rate, duration, sizes)
+        several = len(sources) > 1 or batch.is_folder(sources[0])
+        if (request.burst or request.time is not None) and not (request.limits and request.vary):
+            raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
+        if request.vary:
+            from chainsim.cli.write_and_run import vary as varying
+
+            _check_varied(request, several=several)
+            return varying.command(request, suites)
+        _check_single(request)
+        limits = (f"{LIMIT}={text}" for text in request.limits)
+        request = replace(request, overrides=(*request.overrides, *limits))
+        if several or request.seeds > 1:
+            if request.live:
+                raise Refused("--live shows one run: name one scenario, and leave out --seeds")
+            return batch.command(request, partial(_load, request), partial(_run, request), suites)
+        loaded = _load(request, sources[0])
+        summary = _run(request, sources[0], loaded)
+        suites.append(of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
+    show(summary, loaded, as_json=request.as_json)
+    if _is_bare():
+        output.note("\n" + FIRST_STEPS.format(chainsim=output.invocation()))
+    return summary.exit_code
+
+
+def _is_bare() -> bool:
+    """Whether the command line has neither a scenario nor an option."""
+    context = get_current_context()
+    return ParameterSource.COMMANDLINE not in map(context.get_parameter_source, context.params)
+
+
+def _check_varied(request: Request, *, several: bool) -> None:
+    if several:
+        hint = ". To save --csv or --json in a file, redirect the output with > FILE"
+        problem = f"--vary takes only one scenario, but got {' and '.join(request.sources)}"
+        raise Refused(problem + hint * (request.as_csv or request.as_json))
+    if request.live or request.spec or request.real:
+        raise Refused(
+            "--vary can't be combined with --live, --spec or --real, and nor can "
+            "several values of --rate, --validators or --protocol"
+        )
+    if request.as_json and request.as_csv:
+        raise Refused("--json and --csv exclude each other")
+
+
+def _check_single(request: Request) -> None:
+    if request.as_csv or request.chart is not None:
+        raise Refused("--csv and --chart require --vary, or a list such as --rate 200,1000")
+    if request.rank is not None or request.screen:
+        raise Refused(f"{'--screen' if request.screen else '--rank'} requires --vary")
+    if request.jobs is not None and request.jobs > 1:
+        output.note("warning: --jobs has no effect without --vary")
+    if request.skip_faults and not request.real:
+        raise Refused("--skip-faults requires --real")
+    if request.real and (request.spec or request.level == "messages" or request.speed is not None):
+        raise Refused("--spec, --speed and --trace messages need a simulation: leave out --real")
+    if request.spec and request.live:
+        raise Refused("--spec doesn't work with --live")
+
+
+def _load(request: Request, source: str) -> Scenario:
+    """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
+    is_watched = request.live and not request.as_json and dashboard.has_terminal()
+    loaded = load(
+        source, request.overrides, request.seed, to_run=not request.real, is_watched=is_watched
+    )
+    _further_checks(request, loaded)
+    if not request.real:
+        return loaded
+    from chainsim.cli.write_and_run import real_run
+
+    require_internal(loaded.consensus.protocol, "--real")
+    return real_run.possible(loaded, skip_faults=request.skip_faults)
+
+
+def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    """Runs a scenario from ``_load``, and writes its run folder."""
+    from chainsim.api.loading import keep_inputs
+
+    try:
+        summary = _recorded(request, source, loaded)
+    except SystemExit:  # from SIGTERM or SIGHUP
+        output.note("The run was stopped, and nothing of it was kept.")
+        raise
+    folder = Path(summary.run_dir)
+    try:
+        with removed_if_cut(folder):
+            keep_inputs(folder, source, request.overrides)
+    except OSError as error:
+        output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
+    return summary
+
+
+def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
+    if not request.spec:
+        return ()
+    from chainsim.api.sweep_plan import specified
+
+    return specified(loaded)
+
+
+def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    from chainsim.cli.common.progress import estimating, watching
+    from chainsim.cli.write_and_run import load_options
+    from chainsim.runs.recorded import record, run_recorded
+    from scenarios.converting.load_options import load_end_us
+
+    out, level, live = request.out, request.level, request.live
+    pace = dashboard.speed_of(request.speed, live=live)
+    is_long = request.tests_load and load_options.announce([loaded])
+    if request.real:
+        from chainsim.cli.write_and_run import real_run
+
+        output.note(real_run.length_note(loaded, source, request.overrides))
+        return real_run.recorded(loaded, out, level, live=live, as_json=request.as_json)
+    if live and dashboard.possible(as_json=request.as_json):
+        player = dashboard.player(pace, is_lengthened=request.is_lengthened)
+        return run_recorded(loaded, out, level, player=player)
+    if loaded.schedule is not None:
+        return run_recorded(loaded, out, level)
+    further = _further_checks(request, loaded)
+    cores = None
+    if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
+        from chainsim.runs.paired_run import run_paired, usable_cores
+
+        cores = usable_cores()  # before the progress bar's thread
+
+    def run(simulation: Simulation, _progress: object) -> RunResult:
+        progress = estimating(watch, simulation)
+        if live:
+            dashboard.print_events(simulation)
+        if cores is None:
+            return simulation.run(progress)
+        return run_paired(simulation, progress, cores=cores)
+
+    def on_repetition(progress: Progress) -> None:
+        nonlocal is_long
+        if is_long:
+            is_long = False  # say it once
+            output.note("The load is simulated again, for its verdict or its bottleneck.")
+        watch(progress)
+
+    # The idle time after a load takes no real time, so the bar leaves it out.
+    busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
+    with watching(loaded, busy_us) as watch:
+        summary, played = record(loaded, out, level, on_repetition, further=further, run=run)
+    played.simulation.discard()
+    return summary

@@ -1,0 +1,18 @@
+"""``chainsim schema``: prints the JSON Schema of scenario files, for editor completion."""
+
+from __future__ import annotations
+
+import msgspec
+import rich_click as click
+
+from chainsim.cli.common import output
+
+
+@click.command("schema")
+def command() -> None:
+    """Print the JSON Schema of scenario files."""
+
+    from scenarios.json_schema import json_schema
+
+    encoded = msgspec.json.encode(json_schema())
+    output.write_file(msgspec.json.format(encoded, indent=2).decode() + "\n")

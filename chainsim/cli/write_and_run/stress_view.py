@@ -1,0 +1,129 @@
+"""The findings of ``chainsim stress`` and its worst targets, on one screen."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from io import StringIO
+from pathlib import Path
+from typing import Final
+
+from rich.console import Console
+from rich.text import Text
+
+from chainsim.cli.common import output
+from chainsim.cli.write_and_run.column_widths import shortened, table_of, width_of
+from chainsim.cli.write_and_run.ranking_table import STYLES
+from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.statements import statements
+from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.findings.wording import Wording, wordings
+from chainsim.studies.stress.page.grid import Grid
+from chainsim.studies.stress.page.method import limits
+from chainsim.support.text.prose import sentences
+
+TARGETS: Final = 5
+
+
+def show_findings(
+    console: Console,
+    analysis: Analysis,
+    command: Callable[[RunRow], str | None],
+    gaps: Sequence[str],
+) -> None:
+    """Print the findings. ``command`` gives the command line that repeats a run."""
+    findings = analysis.findings
+    first, *others = wordings(analysis)
+    if findings.remedies:
+        _show_remedies(console, analysis, first)
+        console.print(f"\nBefore the change: {first.title()}", style="bold")
+    else:
+        console.print(first.title(), style="bold")
+        console.print(f"{opening.without_outage(findings, first.money)}\n")
+    for statement in statements(first):
+        head = f"{statement.heading}: {statement.amount}."
+        # Below a verdict, the screen has no room for the reasons.
+        reason = "" if findings.remedies and statement.outage else statement.reason
+        words = " ".join(filter(None, (statement.label, reason)))
+        console.print(
+            Text.assemble((head, "bold red" if statement.is_loss else "bold"), " ", words)
+        )
+    for sentence in filter(None, (first.samples(), *(other.title() for other in others))):
+        console.print(sentence)
+    if first.section.worst:
+        console.print()
+        _show_targets(console, analysis, first)
+    if clauses := limits(findings):
+        console.print(sentences(clauses))
+    for gap in gaps:
+        console.print(gap, style=STYLES["warning"])
+    for note in notes(analysis.ranking):
+        if note.tone != "good" or note.is_unusual:
+            console.print(note.text, style=STYLES[note.tone])
+        if note.example:
+            console.print(f"   {command(note.example)}", soft_wrap=True)
+
+
+def show_provisional(analysis: Analysis, page: Path) -> None:
+    """Print the worst targets by their screened amounts, on standard error."""
+    output.note(f"A provisional page is {page}")
+    first = wordings(analysis)[0]
+    if not first.section.worst:
+        return
+    console = Console(
+        file=StringIO(),
+        width=output.console(stderr=True).width,
+        color_system=None,
+        markup=False,
+        emoji=False,
+        legacy_windows=False,
+    )
+    with console.capture() as table:
+        _show_targets(console, analysis, first)
+    setting = " before the change" if analysis.findings.remedies else ""
+    output.note(
+        f"Provisional ranking{setting}, which full runs may correct:\n{table.get().rstrip()}"
+    )
+
+
+def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
+    reference, *remedies = analysis.findings.remedies
+    is_brief = len(remedies) > 1  # only the page has room for the figures of several settings
+    for remedy in remedies:
+        hold_up, failure = wording.worst_cases(remedy)
+        worst = f"the largest hold-up is then {hold_up}, and the largest failure {failure}"
+        if is_brief:
+            worst = ""
+        verdict, reasons = verdict_on(
+            remedy.setting, reference.setting, wording.money, is_brief=is_brief, results=worst
+        )
+        console.print(Text.assemble((verdict, "bold"), " ", reasons))
+    settings = [remedy.setting for remedy in (reference, *remedies)]
+    console.print(" ".join(losses_without_outage(settings, wording.money)))
+
+
+def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> None:
+    """Print the page's grid without its single starts, and say which targets are left out."""
+    grid = Grid(analysis, wording, TARGETS)
+    lines = grid.lines
+    names = (f"In {grid.unit}" if grid.unit else "Target", *(line.target for line in lines))
+    columns = [
+        ("worst start", *(line.worst.start or "-" for line in lines)),
+        (grid.figure_heading, *(line.worst.number for line in lines)),
+    ]
+    if grid.shows_waits:
+        columns.append(("average wait", *(line.wait for line in lines)))
+    if grid.shows_failures:
+        columns.append(("largest failure", *(line.failure.number for line in lines)))
+    # The first heading has the unit of all amounts, so it is never cut.
+    room = console.width - sum(width_of(column) + 1 for column in columns)
+    console.print(
+        table_of([*shortened([names], max(room, len(names[0]), 12)), *columns], left=(0, 1))
+    )
+    remarks = [grid.rest] if grid.rest else []
+    if any(line.failure.start not in ("", line.worst.start) for line in lines):
+        remarks.insert(0, "A target's largest failure can have another start.")
+    if remarks:
+        console.print(" ".join(remarks))

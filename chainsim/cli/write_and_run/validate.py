@@ -1,0 +1,29 @@
+"""``chainsim validate``: lists all errors in scenario files without running them."""
+
+from __future__ import annotations
+
+import rich_click as click
+
+from chainsim.cli.common import options, output
+from chainsim.cli.common.scenario_argument import complete, load
+from chainsim.support.exit_codes import ExitCode, Refused
+from scenarios.errors import printable
+
+
+@click.command("validate")
+@click.argument("files", metavar="FILE...", nargs=-1, required=True, shell_complete=complete)
+@options.overrides("Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins.")
+@options.external
+def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
+    """Check scenario files or shipped scenarios, and list every error with its location."""
+    wrong = 0
+    for file in files:
+        try:
+            scenario = load(file, overrides, files=output.line, preview=True)
+        except Refused as refused:
+            wrong += 1
+            output.note(str(refused))
+        else:
+            doubts = "".join(f"; warning: {printable(it)}" for it in scenario.warnings or ())
+            output.write(f"{file}: {scenario.name} is a valid scenario{doubts}\n")
+    return ExitCode.USAGE if wrong else ExitCode.OK

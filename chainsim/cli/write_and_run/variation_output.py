@@ -1,0 +1,104 @@
+"""Prints the results of ``run --vary`` for people: the table, its notes, and any capacity."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from rich.text import Text
+
+from chainsim.api.capacity import Capacity
+from chainsim.cli.common import options, output
+from chainsim.cli.write_and_run.variation_table import (
+    HARMS,
+    MONEY,
+    NOTE,
+    ResultColumn,
+    brief_table,
+    hold_up_note,
+    load_tables,
+    tables,
+    verdict_of,
+)
+from chainsim.report.terminal import layout
+from chainsim.report.wording.network.steady_load import limit_of
+from chainsim.studies.planning.medians import by_point
+from chainsim.studies.planning.money import PHRASES
+from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.support.text.quantities import plural
+from scenarios.reading.by_hand import RATE
+
+
+def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:
+    """Prints the table of the runs, with its notes. Only a search has ``further`` columns."""
+    console, is_brief = output.console(), options.is_brief()
+    if tests_load:
+        parts = list(load_tables(rows, console.width, further, is_brief=is_brief))
+    elif is_brief:
+        parts = [brief_table(rows, console.width, further)]
+    else:
+        parts = list(tables(rows, console.width, further))
+    for number, table in enumerate(parts):
+        if number:
+            console.print()
+        console.print(table)
+    console.print("--verbose prints every figure" if is_brief else NOTE, style="dim")
+    if any(row.load and row.load.served_per_hour and not row.load.keeps_up for row in rows):
+        console.print("~ an estimate: the load fell behind, or was too short to tell", style="dim")
+    if tests_load and not further:
+        _show_load_notes(rows)
+    if note := hold_up_note(rows):
+        console.print(note, style="dim")
+    points = by_point(rows)
+    if len(rows) > len(points):
+        seeds = "the seeds that tried a value" if further else f"{len(rows) // len(points)} seeds"
+        is_even = any(len(runs) % 2 == 0 for runs in points.values())
+        which = ": the better of the two middle values" if is_even else ""
+        console.print(f"medians of {seeds}{which}", style="dim")
+        if any(harm in MONEY for row in rows for harm in row.money.harms):
+            console.print("amounts of money are those of the worst seed", style="dim")
+    for harm, verdict in HARMS.items():
+        if verdict in map(verdict_of, rows):
+            console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")
+    if any(row.verdict == "unmet" for row in rows):
+        console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
+    if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):
+        note = "their figures describe only one branch"
+        console.print(f"the ledger forked in {forks} of {len(rows)} runs; {note}", style="red")
+    if any(row.rising for row in rows):
+        console.print("at least: a lower bound, because requests were still pending", style="dim")
+    for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():
+        console.print(f"did nothing in {runs} of {len(rows)} runs: {fault}", style="yellow")
+    for warning, runs in Counter(warning for row in rows for warning in row.warnings).items():
+        console.print(Text(f"warning in {runs} of {len(rows)} runs: {warning}", style="yellow"))
+
+
+def _show_load_notes(rows: Sequence[RunRow]) -> None:
+    """Says how to move each limit, or that the test has met none."""
+    console = output.console()
+    loads = [row.load for row in rows if row.load]
+    if any(load.transactions_each > 1 for load in loads):
+        console.print("rates are of trades, each of which takes several transactions", style="dim")
+    details: dict[Point, str] = {}  # The first seed that fell behind speaks for its row.
+    for row in rows:
+        if row.load and (limit := limit_of(row.load)) and limit.detail:
+            details.setdefault(row.point, limit.detail)
+    for point, detail in details.items():
+        console.print(Text(f"{', '.join(point)}: {detail}", "dim"))
+    if count := sum(bool(load.probed_us) for load in loads):
+        note = f"in {plural(count, 'run')}, the rate served and the verdict come from a longer load"
+        console.print(note, style="dim")
+    if all(load.keeps_up for load in loads):
+        remedy = f'{RATE} 500..5000 --limit "p99 < 1s" searches for it'
+        console.print(f"no run reached its capacity; {remedy}", style="dim")
+
+
+def show_conclusion(point: Point, answer: Capacity) -> None:
+    """Prints what the capacity search with the further settings ``point`` has found."""
+    console = output.console()
+    settings = f"{', '.join(point)}: " if point else ""
+    console.print(Text(f"\n{settings}{answer.verdict}", "bold"))
+    details = layout.grid("", "", header=False)
+    for label, text in answer.details:
+        details.add_row(f"  {label}", text)
+    console.print(details)

@@ -1,0 +1,362 @@
+"""The table of ``run --vary``: one row per setting.
+
+A terminal gets one table of the main figures. In the full output, columns that don't fit go into
+further tables, which repeat the setting columns.
+
+A column that is not listed here shows the figure with that label.
+
+- ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
+  for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
+- ``failed``, ``late``, ``open``: The value and, in brackets, the number of such settlements. With
+  ``--seeds``, columns of money show the worst seed, and other figures the median.
+- ``value held up``: With ``expect.beside``, the figure ``value_held_up``, and how long that value
+  waited.
+- ``served``, ``keeps up``: The rate served and the verdict of a steady load: that of a varied
+  workload, or else the first. ``~`` marks an estimate.
+- ``outage in``: The number of seeds that had an outage.
+- ``result``: In a capacity search, whether the value ``passes``, ``misses`` the limit, or has a
+  backlog that ``grows``. ``unsure`` means that the longest load was too short to tell.
+- ``load for``: In a capacity search, the longest load with this value.
+- ``MB sent``: The total of megabytes sent, including by clients.
+- ``msgs``, ``kB``: The traffic per block among validators and observers, including checkpoints and
+  status messages.
+- ``signed``, ``checked``: The signatures per block that validators and observers made and verified,
+  including those of replies and requests.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import chain, groupby
+from typing import Final, Literal, NamedTuple, get_args
+
+from rich.table import Table
+
+from chainsim.cli.write_and_run.column_widths import (
+    Column,
+    fitting,
+    shortened,
+    table_of,
+    two_lines,
+    width_of,
+)
+from chainsim.report.wording.network.steady_load import keeps_up_cell, rate
+from chainsim.studies.planning.capacity import Trial
+from chainsim.studies.planning.medians import (
+    by_point,
+    in_business_currency,
+    is_behind,
+    median,
+    median_figure,
+    median_served,
+    seeds_down,
+    shows_served,
+)
+from chainsim.studies.planning.money import Harm
+from chainsim.studies.planning.setting_labels import headings, labels
+from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.stress.ranking import DELAY, HELD_UP
+from chainsim.support.text.quantities import long_duration
+from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import (
+    ESCAPED,
+    LOAD_PERCENTILES,
+    LOAD_THROUGHPUT,
+    METRICS,
+    OVERNIGHT,
+    URGENT_FIGURES,
+    WHOLE_RUN_RATES,
+)
+
+HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
+"""The verdicts that replace ``holds`` if money came to harm."""
+VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
+"""All verdicts, from best to worst."""
+MONEY: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
+"""The outcomes that get a column for each asset in which they occur."""
+
+MAX_LABEL_SHARE: Final = 2
+"""The settings' labels take at most 1 / ``MAX_LABEL_SHARE`` of the table's width."""
+
+
+def _per_block(total: Callable[[RunRow], int | None]) -> Callable[[RunRow], int | None]:
+    """Turns a run's total into a per-block figure, in integer tenths."""
+
+    def figure(row: RunRow) -> int | None:
+        blocks, count = row.metrics["height"], total(row)
+        return (10 * count + blocks // 2) // blocks if blocks and count is not None else None
+
+    return figure
+
+
+def _tenths(count: int) -> str:
+    return f"{count // 10}.{count % 10}" if count < 1000 else f"{(count + 5) // 10:,}"
+
+
+COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
+    "MB sent": lambda row: row.bytes_sent and row.bytes_sent // 100_000,
+    "msgs": _per_block(lambda row: row.agreement_messages),
+    "kB": _per_block(lambda row: row.agreement_bytes and row.agreement_bytes // 1000),
+    "signed": _per_block(lambda row: row.signatures),
+    "checked": _per_block(lambda row: row.verifications),
+}
+"""The columns of costs, in tenths."""
+NOTE: Final = "msgs, kB, signed and checked are per block"
+KEEPS_UP: Final = "keeps up"
+"""The name of the column that says whether the network keeps up, or else what limits it."""
+BRIEF: Final = (
+    *("verdict", "result", *MONEY),
+    *(ESCAPED, OVERNIGHT, DELAY, HELD_UP, *URGENT_FIGURES),
+    "outage in",
+    *("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT),
+    *(KEEPS_UP, "load for"),
+    *("time_down", "longest_wait", "view_changes"),
+    "MB sent",
+)
+"""The names of the brief table's columns; the last ones are left out first if it is too wide."""
+
+
+class ResultColumn(NamedTuple):
+    """A column of results, with one cell per setting. Tables select columns by their names."""
+
+    name: str
+    """A key of ``METRICS``, or else the heading."""
+    cells: Sequence[str]
+    has_two_lines: bool = False
+    """Whether the heading is broken into two lines."""
+    is_left_aligned: bool = False
+
+    @property
+    def text(self) -> Column:
+        """The heading and the cells."""
+        heading = METRICS[self.name].label if self.name in METRICS else self.name
+        return (two_lines(heading) if self.has_two_lines else heading, *self.cells)
+
+
+def search_columns(trials: Iterable[Trial]) -> list[ResultColumn]:
+    """Table columns for capacity searches: each value's worst result and longest load duration."""
+    results, lengths = [], []
+    for _, group in groupby(trials, key=lambda trial: trial.row.point):
+        alike = list(group)
+        results.append(_result(max(alike, key=lambda trial: trial.failure)))
+        length_us = max(trial.row.load_us or 0 for trial in alike)
+        lengths.append(long_duration(length_us) if length_us else "-")
+    return [ResultColumn("result", results), ResultColumn("load for", lengths)]
+
+
+def _result(trial: Trial) -> str:
+    if trial.failure == "backlog":
+        return "grows" if trial.is_behind else "unsure"
+    return "misses" if trial.failure else "passes"
+
+
+def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()) -> Table:
+    """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
+    settings, figures = _columns(rows, width, further)
+    ranked = [column for name in BRIEF for column in figures if column.name == name]
+    kept = _leading(settings, ranked, width)
+    return _table(settings, [column for column in figures if column in kept])
+
+
+def tables(
+    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn] = ()
+) -> Iterator[Table]:
+    """Splits the result columns into as many tables as are needed to fit ``width``."""
+    return _split(*_columns(rows, width, further), width)
+
+
+def load_tables(
+    rows: Sequence[RunRow], width: int, further: Sequence[ResultColumn], *, is_brief: bool
+) -> Iterator[Table]:
+    """The tables of a test with ``--rate``. The first has only the columns of the load, and the
+    brief form has no others. A search has its own verdict in ``further``, and names its limit."""
+    groups = list(by_point(rows).values())
+    settings, others = _columns(rows, width, ())
+    paths = (parse_setting(setting).path for setting in rows[0].point)
+    settings = [it for path, it in zip(paths, settings, strict=True) if not path.endswith("].rate")]
+    loads = [[run.load for run in runs if run.load] for runs in groups]
+    settings.append(("offered", *(rate(own[0].offered_per_hour) if own else "-" for own in loads)))
+    main = [*further, _served(groups)]
+    for heading, name in LOAD_PERCENTILES.items():
+        main.append(ResultColumn(heading, _medians(name, groups)))
+    refused = [max((load.refused for load in own), default=0) for own in loads]
+    if any(refused):
+        main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
+    if any(verdict_of(row) != VERDICTS[0] for row in rows):
+        main.append(ResultColumn("verdict", [_verdict(runs) for runs in groups]))
+    if not further:
+        main.append(_keeps_up(groups)._replace(is_left_aligned=True))
+    yield from _split(settings, main, width)
+    if not is_brief:
+        shown = {"finality_p50", "finality_p99", *(column.name for column in main)}
+        yield from _split(settings, [it for it in others if it.name not in shown], width)
+
+
+def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
+    while figures:
+        here = _leading(settings, figures, width)
+        yield _table(settings, here)
+        figures = figures[len(here) :]
+
+
+def _leading(settings: list[Column], figures: list[ResultColumn], width: int) -> list[ResultColumn]:
+    """The first figures that fit beside the settings; at least one."""
+    count = fitting([*settings, *(column.text for column in figures)], width) - len(settings)
+    return figures[: max(1, count)]
+
+
+def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
+    left = [place for place, it in enumerate(figures, len(settings)) if it.is_left_aligned]
+    return table_of([*settings, *(column.text for column in figures)], left)
+
+
+def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
+    cells = []
+    for runs in groups:
+        note = max(run.bound_note(name) for run in runs)  # One such seed may lower the median.
+        figure = median_figure(name, runs)
+        cells.append(f"{figure}{note}" if figure else "-")
+    return cells
+
+
+def _served(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
+    cells = []
+    for runs in groups:
+        per_hour = median_served(runs)
+        is_exact = per_hour is None or all(run.load and run.load.keeps_up for run in runs)
+        cells.append(("" if is_exact else "~") + rate(per_hour))
+    return ResultColumn(LOAD_THROUGHPUT, cells)
+
+
+def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
+    """For each setting, the most frequent answer among the runs with its worst verdict."""
+    cells = []
+    for runs in groups:
+        loads = [run.load for run in runs if run.load]
+        behind = [load for load in loads if load.keeps_up is False]
+        undecided = [load for load in loads if load.keeps_up is None]
+        answers = Counter(map(keeps_up_cell, behind or undecided or loads))
+        text, count = answers.most_common(1)[0] if loads else ("-", len(runs))
+        cells.append(text if count == len(runs) else f"{text} in {count} of {len(runs)}")
+    return ResultColumn(KEEPS_UP, cells)
+
+
+def _columns(
+    rows: Sequence[RunRow], width: int, further: Iterable[ResultColumn]
+) -> tuple[list[Column], list[ResultColumn]]:
+    """The setting columns, and the result columns: verdict, ``further``, money and medians."""
+    points = by_point(in_business_currency(rows))
+    groups = points.values()
+    settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
+    figures = [
+        ResultColumn("verdict", [_verdict(runs) for runs in groups]),
+        *further,
+        *_money(groups),
+    ]
+    for name in (ESCAPED, OVERNIGHT):
+        for asset in _assets_with(name, groups):
+            figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
+    figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
+    if len(rows) > len(points) and seeds_down(rows):
+        counts = [f"{seeds_down(runs)} of {len(runs)}" for runs in groups]
+        figures.append(ResultColumn("outage in", counts))
+    has_served = shows_served(rows)
+    if has_served:
+        figures.append(_served(groups))
+    if is_behind(rows):
+        figures.append(_keeps_up(groups))
+    for name, metric in METRICS.items():
+        if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
+            figures.append(ResultColumn(name, _medians(name, groups)))
+    for name, cost in COSTS.items():
+        figures.append(ResultColumn(name, [_cost(cost, runs) for runs in groups]))
+    figures = [column._replace(has_two_lines=True) for column in figures]
+    widest = max(width_of(column.text) for column in figures)
+    return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
+
+
+def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
+    tenths = median(map(cost, runs))
+    return "-" if tenths is None else _tenths(tenths)
+
+
+def _verdict(runs: Sequence[RunRow]) -> str:
+    verdicts = [verdict_of(row) for row in runs]
+    many = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
+    return worst if many == len(runs) else f"{worst} in {many} of {len(runs)}"
+
+
+def verdict_of(row: RunRow) -> str:
+    """The table's verdict on one run: that of its checks, unless its money fared worse."""
+    return max((row.verdict, *(HARMS[it] for it in row.money.harms)), key=VERDICTS.index)
+
+
+def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+    """The value and count of failed, late and open money. Each cell has its setting's worst seed,
+    because a median would hide a rare loss."""
+    for outcome in MONEY:
+        harmed = (row.money for runs in groups for row in runs if outcome in row.money.harms)
+        assets = (line.asset for it in harmed for line in it.totals if line.part(outcome))
+        for asset in dict.fromkeys(assets):
+            yield ResultColumn(outcome, [_worst(runs, outcome, asset) for runs in groups])
+
+
+def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+    """The value held up with the worst seed, and for how long, in each asset that has any."""
+    for asset in _assets_with(HELD_UP, groups):
+        yield ResultColumn(HELD_UP, [_hold_up(runs, asset) for runs in groups])
+
+
+def hold_up_note(rows: Sequence[RunRow]) -> str:
+    """A note on why less can be held up than is late; empty unless there is harm without faults."""
+    baselines = (harm for row in rows for harm in row.money.baseline_harm)
+    is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
+    if is_harmed and _assets_with(HELD_UP, [rows]):
+        return "value held up is only what the faults add; some money fails or is late without them"
+    return ""
+
+
+def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
+    money = max((row.money for row in runs), key=lambda own: own.amount(asset, HELD_UP) or 0)
+    if not (minor := money.amount(asset, HELD_UP)):
+        return "-" if minor is None else "0"
+    return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
+
+
+def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+    """The mean delay if payments queue or liquidity varies. A queued payment is final at once, so
+    no other column shows its wait for cash."""
+    if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
+        return
+    assets = _assets_with(DELAY, groups)
+    for asset in assets:
+        suffix = f" ({asset})" if assets[1:] else ""
+        delays = (median_figure(DELAY, runs, asset) for runs in groups)
+        yield ResultColumn(DELAY, [f"{delay}{suffix}" if delay else "-" for delay in delays])
+
+
+def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+    """The figures of urgent payments with the worst seed, in each asset that has such payments."""
+    for asset in _assets_with("urgent_delay", groups):
+        for name in URGENT_FIGURES:
+            yield ResultColumn(name, [_highest(name, runs, asset) for runs in groups])
+
+
+def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:
+    figures = [figure for row in runs if (figure := row.figure(name, asset))]
+    return str(max(figures, key=lambda figure: figure.value)) if figures else "-"
+
+
+def _assets_with(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:
+    """The assets in which a figure of money is above zero in any run."""
+    assets: list[str] = []
+    for row in chain(*groups):
+        assets += (asset for asset in row.money.assets if row.money.amount(asset, name))
+    return list(dict.fromkeys(assets))
+
+
+def _worst(runs: Sequence[RunRow], outcome: Literal["failed", "late", "open"], asset: str) -> str:
+    parts = ((row.money.part(outcome, asset), row.money) for row in runs)
+    part, money = max(parts, key=lambda it: (it[0].value, it[0].count))
+    return f"{money.value(outcome, asset)} ({part.count:,})" if part else "0"

@@ -1,0 +1,330 @@
+"""``chainsim run --vary``: compares or ranks settings, or finds the limit of one."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import cache, partial
+from pathlib import Path
+from typing import Final
+
+from msgspec.structs import replace
+from rich.text import Text
+
+from chainsim.api import junit, variation_export
+from chainsim.api.capacity import Capacity, SearchInterrupted, search
+from chainsim.api.varying import rank_cells
+from chainsim.cli.common import options, output
+from chainsim.cli.common.progress import interruptible, until_stopped
+from chainsim.cli.common.scenario_argument import load
+from chainsim.cli.common.sweep_progress import watching
+from chainsim.cli.study_run.report import needs_extra
+from chainsim.cli.write_and_run import load_options
+from chainsim.cli.write_and_run.by_hand import with_options
+from chainsim.cli.write_and_run.load_options import RANGE
+from chainsim.cli.write_and_run.ranking_table import ranking_view
+from chainsim.cli.write_and_run.run_request import Request
+from chainsim.cli.write_and_run.variation_output import show_conclusion, show_rows
+from chainsim.cli.write_and_run.variation_table import (
+    search_columns,
+)
+from chainsim.runs.joint_load import MAX_REQUESTS
+from chainsim.studies.planning.variation import Point, RunRow, grid
+from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.outages.ranges import START_PATH, is_range
+from chainsim.studies.stress.outages.variants import Variants, Varied
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.studies.stress.runs import Runs
+from chainsim.studies.stress.selection import leading_rows, quoted_rows
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.system.cores import available_cores
+from scenarios.reading.by_hand import LIMIT
+from scenarios.schema import Scenario
+from scenarios.support import shell
+from scenarios.syntax.overrides import parse_setting, split_values
+
+PAGE: Final = ".html"
+MANY_RUNS: Final = 100
+"""The size from which a test says how many runs it has."""
+STRICT_IN_FULL: Final = "--strict runs every row in full, because screening checks nothing."
+
+
+def command(request: Request, suites: list[junit.Suite]) -> int:
+    """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
+    to ``suites``. Raises ``Refused``."""
+    limit_s = None if request.time is None else options.seconds("--time", request.time)
+    listed = parsed(request.vary)
+    varied = [_split(text) for text in request.vary]
+    has_range = any(is_range(path, it) for path, values in listed for it in values)
+    if request.chart is not None:
+        _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
+    ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
+    jobs = request.jobs or available_cores()
+    if request.limits and (has_range or request.rank is not None or request.screen):
+        raise Refused("--limit doesn't work with a stress test's ranges, --rank or --screen")
+    if not ranges:
+        if request.burst or request.time is not None:
+            raise Refused("--burst and --time require a search, with --vary PATH=LOW..HIGH")
+        return _compare(request, jobs, listed, suites)
+    if request.limits and len(ranges) > 1:
+        raise Refused("a search requires one range, and lists or single values for other settings")
+    if not request.limits:
+        is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
+        raise Refused(
+            'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
+            '--limit "finality_p99 <= 1s"'
+            + (
+                "; a stress test needs a step, as in FROM..TO/1h"
+                if is_start
+                else "; to compare values, list them with commas"
+            )
+        )
+    if request.strict or request.junit:
+        raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
+    others = grid([(path, values) for path, values in listed if path != ranges[0][0]])
+    answers = _searches(request, jobs, limit_s, others, *ranges[0])
+    _print_searches(request, answers, is_single=len(others) == 1 and not others[0])
+    codes = [ExitCode(answer.exit_code) for answer in answers.values()]
+    return decisive(codes if len(answers) == len(others) else [*codes, ExitCode.INTERRUPTED])
+
+
+def _is_searched(path: str, values: str) -> bool:
+    """Whether the values of a setting are ``LOW..HIGH``."""
+    return any(RANGE in it and not is_range(path, it) for it in values_of(values))
+
+
+def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> int:
+    """Runs each combination of values with every seed, after validating them all. If it is
+    stopped, it prints the runs that are finished."""
+    screens = request.screen and not request.strict
+    if request.screen and request.strict:
+        output.note(STRICT_IN_FULL)
+
+    def announce(variants: Variants) -> None:
+        if (count := len(variants.points) * request.seeds) >= MANY_RUNS:
+            output.note(f"This test has {count:,} runs.")
+        warning = variants.long_run_warning(request.seeds, jobs, may_screen=not request.strict)
+        if warning and not screens:
+            output.note(f"warning: {warning}")
+
+    limits = [f"{LIMIT}={text}" for text in request.limits]
+    with watching("scenarios prepared") as show:
+        variants = Variants(
+            lambda point: _load(request, None, (*point, *limits)),
+            varied,
+            request.rank,
+            reloads=not screens,
+            on_size=announce,
+            progress=show,
+        )
+    if request.tests_load and not screens:
+        load_options.announce(variants.scenarios.values(), request.seeds)
+    runs = Runs(variants, request.seeds)
+    if screens:
+        confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
+        runs = ScreenedRuns(
+            variants,
+            request.seeds,
+            output.note,
+            confirms=confirms,
+            preview=lambda _ranking, count: output.note(confirming(count)),
+        )
+    on_fallback = None if request.jobs else output.note
+    with watching("runs") as show:
+        stop_code = until_stopped(partial(runs.run, jobs, show, on_fallback=on_fallback), jobs)
+    if runs.rows and variants.figure is None:
+        _print_in_order(request, runs.rows, is_interrupted=not runs.is_complete)
+    elif runs.rows:
+        _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
+    strict = request.strict or bool(limits)  # a missed limit fails, as it does in a single run
+    return conclude(runs, request.sources[0], suites, stop_code, strict=strict)
+
+
+def conclude(
+    runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool
+) -> int:
+    """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code."""
+    rows = runs.rows
+    is_interrupted = not runs.is_complete
+    suites.append(junit.of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
+    if strict and (failing := [row for row in rows if row.exit_code]):
+        reason = "; ".join(failing[0].failures) or failing[0].verdict
+        output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
+    codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
+    codes = [it for it in codes if strict or it == ExitCode.SAFETY]
+    if len(rows) < runs.total:
+        output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
+    elif is_interrupted:
+        output.note("Interrupted: full runs have not confirmed the worst rows.")
+    return stop_code if is_interrupted else decisive(codes)
+
+
+def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted: bool) -> None:
+    if request.as_csv:
+        output.write(variation_export.as_csv(rows, None))
+    elif request.as_json:
+        output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, None))
+    else:
+        show_rows(rows, (), tests_load=request.tests_load)
+    _draw(request, rows)
+
+
+def _print_searches(
+    request: Request, answers: Mapping[Point, Capacity], *, is_single: bool
+) -> None:
+    """Prints the trials of all searches in one table, and then the conclusion of each."""
+    trials = [
+        replace(trial, row=replace(trial.row, point=(*point, *trial.row.point)))
+        for point, answer in answers.items()
+        for trial in answer.trials
+    ]
+    rows = [trial.row for trial in trials]
+    if request.as_csv:
+        cells = [it for answer in answers.values() for it in variation_export.search_cells(answer)]
+        output.write(variation_export.as_csv(rows, None, cells))
+    elif request.as_json:
+        searches = {it: variation_export.as_json(own.rows, own) for it, own in answers.items()}
+        several = {"searches": [{"point": point, **fields} for point, fields in searches.items()]}
+        output.write_json({"interrupted": False} | searches[()] if is_single else several)
+    else:
+        show_rows(rows, search_columns(trials), tests_load=request.tests_load)
+        for point, answer in answers.items():
+            show_conclusion(point, answer)
+    _draw(request, rows)
+
+
+def _draw(request: Request, rows: Sequence[RunRow]) -> None:
+    if request.chart is not None:
+        from chainsim.studies.planning.charts.variation_chart import draw
+
+        with output.drawing():
+            draw(rows, request.chart, by_rate=request.varies_rate)
+        output.note(f"{request.chart}")
+
+
+def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
+    start = f"{output.invocation()} run {shell.quote_path(request.sources[0])}"
+    is_seeded = request.seed is not None or request.seeds > 1
+    settings = partial(_overrides, request)
+    repeat = partial(variants.command, start, (), seeded=is_seeded, complete=settings)
+    rows, further = rank_cells(ranking, repeat)
+    if request.as_csv:
+        output.write(variation_export.as_csv(rows, None, further))
+    elif request.as_json:
+        head = {"ranked_by": ranking.figure, "interrupted": not ranking.is_complete}
+        output.write_json(head | variation_export.as_json(rows, None, further))
+    else:
+        console = output.console()
+        for part in ranking_view(ranking, repeat, console.width):
+            console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
+    if request.chart is not None:
+        if _is_page(request.chart):
+            from chainsim.studies.stress.page.sheets import stress_page
+
+            page = stress_page(Analysis(ranking, variants.scenarios), repeat)
+            write_or_refuse(request.chart, page)
+        else:
+            from chainsim.studies.stress.page.heat_map import draw
+
+            with output.drawing():
+                draw(ranking, request.chart)
+        output.note(f"{request.chart}")
+
+
+def _is_page(chart: Path | None) -> bool:
+    return chart is not None and chart.suffix.lower() == PAGE
+
+
+def _check_chart(target: Path, *, is_ranked: bool) -> None:
+    if target.suffix.lower() in (".svg", ".png", ".pdf"):
+        needs_extra("a chart", "Matplotlib")
+    elif not (_is_page(target) and is_ranked):
+        raise Refused(
+            f"--chart {target}: expected a name that ends in .svg, .png or .pdf, "
+            f"or in {PAGE} for a stress test or with --rank"
+        )
+    options.refuse_unwritable(target)
+
+
+def parsed(texts: Sequence[str]) -> Varied:
+    """The path and the values of each ``--vary``. Raises ``Refused``."""
+    varied = [(path, values_of(values)) for path, values in map(_split, texts)]
+    for path, count in Counter(path for path, _ in varied).items():
+        if count > 1:
+            raise Refused(f'--vary: "{path}" is varied twice')
+    return varied
+
+
+def _split(text: str) -> tuple[str, str]:
+    setting = parse_setting(text)
+    if not values_of(setting.value):
+        raise Refused(f'--vary requires PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
+    return setting.path, setting.value
+
+
+def values_of(text: str) -> list[str]:
+    """The values of a list with commas."""
+    return [value.strip() for value in split_values(text) if value.strip()]
+
+
+def _searches(
+    request: Request,
+    jobs: int,
+    limit_s: float | None,
+    others: Sequence[Point],
+    path: str,
+    values: str,
+) -> dict[Point, Capacity]:
+    """Searches the range ``values`` of setting ``path`` once for each of the ``others``,
+    until all are done or one is interrupted. The searches get equal shares of ``limit_s``."""
+    low, _, high = (part.strip() for part in values.partition(RANGE))
+
+    def load_with(other: Point, seed: int | None, point: Point) -> Scenario:
+        return _load(request, seed, (*other, *point))
+
+    for other in others:  # so that an error doesn't wait for the earlier searches
+        load_with(other, None, (f"{path}={low}",))
+    if request.tests_load:
+        output.note(
+            f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."
+        )
+    on_fallback = None if request.jobs else cache(output.note)  # one note for all searches
+    answers: dict[Point, Capacity] = {}
+    for other in others:
+        if other:
+            output.note(", ".join(other))
+        try:
+            with interruptible():
+                answers[other] = search(
+                    partial(load_with, other),
+                    path,
+                    (low, high),
+                    request.limits[-1],
+                    seeds=request.seeds,
+                    jobs=jobs,
+                    burst=request.burst,
+                    limit_s=limit_s and limit_s / len(others),
+                    progress=output.note,
+                    on_fallback=on_fallback,
+                )
+        except SearchInterrupted as interrupted:
+            return answers | {other: interrupted.so_far}
+        except KeyboardInterrupt:
+            if not answers:
+                raise
+            break
+    return answers
+
+
+def _overrides(request: Request, point: Point) -> Point:
+    if not request.resizes:
+        return (*request.overrides, *point)
+    size, *others = point
+    return with_options((*request.overrides, *others), [parse_setting(size).value], ())
+
+
+def _load(request: Request, seed: int | None, point: Point) -> Scenario:
+    seed = request.seed if seed is None else seed
+    return load(request.sources[0], _overrides(request, point), seed, to_run=True)
