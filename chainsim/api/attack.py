@@ -14,7 +14,7 @@ from chainsim import __version__
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.drawing.templates import environment
 from chainsim.results.figures.validators.coalitions import Prospect
-from chainsim.runs.idle_cost import long_test_warning
+from chainsim.runs.long_runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.findings import findings_of, leaders_without_members
 from chainsim.studies.attack.market import AttackedMarket

@@ -12,7 +12,7 @@ from msgspec.structs import astuple, replace
 from chainsim.api.arguments import whole_number
 from chainsim.api.run_outcome import Outcome
 from chainsim.api.table import Table
-from chainsim.runs.forecast import Watch
+from chainsim.runs.long_runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs as Figures
 from chainsim.studies.planning.cost_figures import YearCosts, cities_of
 from chainsim.studies.planning.costs import measure, measure_trades

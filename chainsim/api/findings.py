@@ -28,8 +28,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
-from chainsim.runs.patience import impatient
-from chainsim.runs.recorded import RunFailed, run_recorded
+from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
+from chainsim.runs.long_runs.progress_limit import impatient
 from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import writing

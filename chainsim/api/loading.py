@@ -14,8 +14,8 @@ from chainsim.api.values import plain
 from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import as_argument
-from chainsim.runs.idle_cost import long_run_warning
-from chainsim.runs.vote_times import timeout_warning
+from chainsim.runs.assembly.vote_times import timeout_warning
+from chainsim.runs.long_runs.idle_cost import long_run_warning
 from chainsim.support.exit_codes import Refused
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
@@ -137,7 +137,7 @@ def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
 
 def keep_inputs(folder: Path, source: Source, overrides: Iterable[str]) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
-    from chainsim.runs import new_folder
+    from chainsim.runs.folder_writing import new_folder
 
     if argument := argument_for(source):
         new_folder.keep_inputs(folder, loader.files_of(argument, overrides))

@@ -26,7 +26,7 @@ from chainsim.api.run_outcome import Run
 from chainsim.api.values import Settings, as_text, overrides
 from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
-from chainsim.runs.recorded import RunFailed, record, record_steps
+from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import explains_mistakes
 from chainsim.trace.recorder import Level

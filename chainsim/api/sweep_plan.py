@@ -23,7 +23,7 @@ from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
-from chainsim.runs.variants import lost_checks_note
+from chainsim.runs.users_code.variants import lost_checks_note
 from chainsim.studies.stress.outages.variants import require_figure
 from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.chain.database import opened
 from chainsim.results.storage.run_folder import CHAIN
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from scenarios import loader
 from scenarios.support.rng import Stream

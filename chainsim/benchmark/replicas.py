@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.benchmark.network import BLOCKS_PER_S, steady
-from chainsim.runs.settings import parameters
+from chainsim.runs.assembly.settings import parameters
 from chainsim.simulation.scheduler import gc_disabled
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Deliver, Effect, Send

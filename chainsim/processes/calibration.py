@@ -25,8 +25,8 @@ from chainsim.processes.files import Files
 from chainsim.processes.gate import Gate
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.run import started
+from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.build import build
-from chainsim.runs.setup import Setup
 from chainsim.support import event_loop, wall_clock
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Persist

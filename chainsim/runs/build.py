@@ -16,14 +16,14 @@ from chainsim.results.history import final_state
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import Ending
+from chainsim.runs.assembly.byzantine_validators import hostile_validators, turns_validators
+from chainsim.runs.assembly.check_context import check_context
+from chainsim.runs.assembly.dispatching import connect_dispatcher, schedule_plan
+from chainsim.runs.assembly.message_cap import MessageCap
+from chainsim.runs.assembly.setup import MakeWorld, Setup
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
-from chainsim.runs.check_context import check_context
-from chainsim.runs.digest_guard import DigestGuard
-from chainsim.runs.dispatching import connect_dispatcher, schedule_plan
-from chainsim.runs.hostility import hostile_validators, turns_validators
 from chainsim.runs.legacy import CURRENT, Legacy
-from chainsim.runs.message_cap import MessageCap
-from chainsim.runs.setup import MakeWorld, Setup
+from chainsim.runs.users_code.digest_guard import DigestGuard
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
 from chainsim.simulation.swaps import code_is_unpatched

@@ -27,7 +27,7 @@ from chainsim.results.figures.downtime.yearly import (
     within_hours,
 )
 from chainsim.results.figures.validators.coalitions import leaders_among, to_halt
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached

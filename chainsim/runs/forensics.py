@@ -16,8 +16,8 @@ from chainsim.results.history.validator_logs import Investigation
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
-from chainsim.runs.chain_forks import stored_forks
-from chainsim.runs.recorded import play
+from chainsim.runs.folder_writing.chain_forks import stored_forks
+from chainsim.runs.folder_writing.recorded import play
 from chainsim.runs.replay import CHANGED, REAL, comparison_with, legacy_of, milestones, recorded_of
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder

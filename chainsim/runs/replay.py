@@ -25,12 +25,12 @@ from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.folder_writing.recorded import play, summarise
+from chainsim.runs.folder_writing.run_database import write_database
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
-from chainsim.runs.recorded import play, summarise
-from chainsim.runs.recorded_code import ComparedCode, compare_code, fingerprints
-from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
+from chainsim.runs.users_code.recorded_code import ComparedCode, compare_code, fingerprints
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.support.exit_codes import ExitCode, writing

@@ -25,7 +25,7 @@ from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
 
 from chainsim.results.storage import run_folder
-from chainsim.runs.recording import Recording
+from chainsim.runs.live_business.recording import Recording
 from chainsim.support import system
 from chainsim.support.system import own_python
 from chainsim.testing import kept_runs

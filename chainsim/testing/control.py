@@ -25,8 +25,8 @@ from chainsim.results.judging.named import (
 )
 from chainsim.results.judging.outcome import is_named
 from chainsim.results.values.summary import ExpectationLine
-from chainsim.runs.recording import Recording
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
+from chainsim.runs.live_business.recording import Recording
 from chainsim.support.advisories import warn
 from chainsim.support.output_files import write_file
 from chainsim.support.text.hints import refuse_unknown

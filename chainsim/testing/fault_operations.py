@@ -10,7 +10,7 @@ from typing import Any, Final, Self
 
 from msgspec.structs import replace
 
-from chainsim.runs.recording import ended
+from chainsim.runs.live_business.recording import ended
 from chainsim.support.advisories import Advice, advise, caller
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse, as_wrong_use

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.generator_faults import end_us, spread
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

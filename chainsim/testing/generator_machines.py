@@ -7,7 +7,7 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.generator_faults import spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size

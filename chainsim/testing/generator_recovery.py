@@ -11,7 +11,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.generator_faults import end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS

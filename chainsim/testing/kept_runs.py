@@ -56,7 +56,7 @@ def kept(cluster: Savable) -> str:
 
 def cut_short(scenario: Scenario, code: str) -> str:
     """Save an interrupted test's scenario without running it, because it might hang."""
-    from chainsim.runs import new_folder
+    from chainsim.runs.folder_writing import new_folder
 
     with new_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
         write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
@@ -66,7 +66,7 @@ def cut_short(scenario: Scenario, code: str) -> str:
 
 
 def _recorded(cluster: Savable, code: str) -> str:
-    from chainsim.runs.recorded import RunFailed, run_recorded
+    from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
 
     start_ns, end_us = wall_clock.now_ns(), cluster.scenario.duration
 

@@ -10,7 +10,7 @@ from chainsim.checks.results import Outcome, outcome_of
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.history.request_log import Ticket
-from chainsim.runs.live_verbs import SentVerb
+from chainsim.runs.live_business.live_verbs import SentVerb
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.hints import GivesHints
 from chainsim.support.text.receipts import Refusals

@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.results.history.request_log import RequestRow, Ticket
 from chainsim.runs.build import build
-from chainsim.runs.recording import Recording
+from chainsim.runs.live_business.recording import Recording
 from chainsim.simulation.mangling import Chooser
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History

@@ -9,7 +9,7 @@ from typing import Any, Self
 
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.summary import ExpectationLine
-from chainsim.runs.recording import Recording
+from chainsim.runs.live_business.recording import Recording
 from chainsim.support.text.quantities import seconds
 from chainsim.testing import black_box, used_clusters
 from chainsim.testing.durations import Duration, duration_us

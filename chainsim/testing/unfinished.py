@@ -14,7 +14,7 @@ from chainsim.checks.base import Awaited, Pending
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.named import is_limit
 from chainsim.runs.build import Simulation
-from chainsim.runs.recording import Recording, ended
+from chainsim.runs.live_business.recording import Recording, ended
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World
 from chainsim.support.advisories import Advice, Inconclusive, advise

@@ -16,7 +16,7 @@ from PIL import Image
 from chainsim import stress
 from chainsim.report.pages.page import page
 from chainsim.report.replay.observed import observe
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load
 from tests.browser.visit import INSIDE, Visit, chromium
 

@@ -31,7 +31,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from chainsim.cli import main
-from chainsim.runs.child_processes import Children
+from chainsim.runs.paired_runs.child_processes import Children
 from scenarios import loader
 from scenarios.schema import Scenario
 from tests.cases import sized

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
-import chainsim.runs.recorded
+import chainsim.runs.folder_writing.recorded
 import chainsim.testing.clock  # noqa: F401
 from scenarios.loader import load
 from tests.docs.pages import ROOT, blocks

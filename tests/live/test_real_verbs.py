@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.processes.local.feasibility import possible
 from chainsim.processes.local.run import started
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.simulation.dispatch import candidates
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed

@@ -12,7 +12,7 @@ from itertools import permutations
 
 from chainsim.api.loading import load
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty

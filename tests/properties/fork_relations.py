@@ -14,7 +14,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.validator_logs import Investigation
 from chainsim.results.values.fork import Fork
 from chainsim.runs.build import build
-from chainsim.runs.recorded import play
+from chainsim.runs.folder_writing.recorded import play
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged
 from scenarios.schema import Scenario

@@ -33,7 +33,7 @@ from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.common.catch_up import SILENCE

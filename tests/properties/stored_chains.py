@@ -11,7 +11,7 @@ from chainsim.api.chains import verify_folder
 from chainsim.api.loading import load, load_recorded
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.runs.replay import replay
 from scenarios.schema import Scenario
 from tests.properties.attacks import attack_market

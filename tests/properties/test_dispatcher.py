@@ -12,7 +12,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Conditions, Due, Submit
 from chainsim.simulation.dispatch.steps import DispatchStep

@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation
-from chainsim.runs.recorded import Played, run_recorded
+from chainsim.runs.folder_writing.recorded import Played, run_recorded
 from chainsim.simulation.swaps import code_is_unpatched
 from scenarios import loader
 from scenarios.schema import Scenario

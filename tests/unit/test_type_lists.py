@@ -32,7 +32,7 @@ KNOWN = {
     "rows/blocking": 3,
     "rows/register": 1,
     "rows/sales": 1,
-    "runs/recording": 1,
+    "live_business/recording": 1,
     "dispatch/arrears": 1,
     "dispatch/closing": 2,
     "dispatch/moves": 1,

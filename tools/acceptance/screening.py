@@ -19,7 +19,7 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.real_run import Network
     from chainsim.runs.build import Simulation
-    from chainsim.runs.recorded import Player
+    from chainsim.runs.folder_writing.recorded import Player
     from scenarios.schema import Scenario
 
 
@@ -68,7 +68,7 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     was unfinished, it counts as interrupted, which gives exit code 130."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
-    from chainsim.runs.recorded import Played
+    from chainsim.runs.folder_writing.recorded import Played
     from chainsim.simulation.scheduler import gc_disabled
     from chainsim.trace.recorder import Recorder
     from scenarios.reading.by_hand import SANDBOX

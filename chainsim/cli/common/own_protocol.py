@@ -53,7 +53,7 @@ def note_loaded(scenario: Scenario) -> None:
 def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
     from chainsim.protocols.external import ChildFailure
-    from chainsim.runs.users_errors import origin_of
+    from chainsim.runs.users_code.users_errors import origin_of
     from consensus.errors import IncomparableClaims, ReturnedValue
     from consensus.external import command_of
 
@@ -80,7 +80,7 @@ def name_running_code() -> None:
     if code := LOADED.get({}):
         # The signal may also have interrupted this import, or a write to sys.stderr.
         with suppress(ImportError, OSError):
-            from chainsim.runs.users_errors import origin_in
+            from chainsim.runs.users_code.users_errors import origin_in
 
             frames = list(traceback.walk_stack(sys._getframe()))  # noqa: SLF001
             if origin := origin_in(reversed(frames), code):

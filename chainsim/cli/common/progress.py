@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.cli.common import output, own_protocol
 from chainsim.runs.build import Simulation
-from chainsim.runs.forecast import Forecast
+from chainsim.runs.long_runs.forecast import Forecast
 from chainsim.simulation.status import Progress
 from chainsim.support import stopping, wall_clock
 from chainsim.support.exit_codes import ExitCode, Interrupted

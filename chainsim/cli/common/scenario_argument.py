@@ -70,7 +70,7 @@ def load(
                 _warn_once(f"warning: {warning}")
     if ":" in scenario.consensus.protocol:
         from chainsim.explore.generate.budget import Usage
-        from chainsim.runs.variants import lost_checks_note
+        from chainsim.runs.users_code.variants import lost_checks_note
         from scenarios.schema import declared
 
         for index, fault in enumerate(scenario.faults):
@@ -120,8 +120,8 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
     """Yields a run's scenario, and the reason against a replay if the user's code is missing or
     has changed. Such code is withheld in the block."""
-    from chainsim.runs.recorded_code import compare_code
     from chainsim.runs.replay import recorded_of
+    from chainsim.runs.users_code.recorded_code import compare_code
     from consensus.protocol import without_users_code
 
     with without_users_code():

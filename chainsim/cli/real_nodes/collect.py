@@ -34,7 +34,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     newer than the validators' copies. For several machines, set --clock-error.
     """
     from chainsim.processes.deployed.collect import Collection
-    from chainsim.runs.recorded import run_recorded
+    from chainsim.runs.folder_writing.recorded import run_recorded
 
     with refusing():
         found = Collection(folders, error_us)

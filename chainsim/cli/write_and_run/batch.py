@@ -18,7 +18,7 @@ from chainsim.report.wording.outcome.verdict import notes, verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.results.values.summary import RunSummary
-from chainsim.runs.recorded import RunFailed
+from chainsim.runs.folder_writing.recorded import RunFailed
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from chainsim.support.text.quantities import plural
 from scenarios.loader import shipped

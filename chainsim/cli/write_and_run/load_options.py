@@ -11,7 +11,7 @@ from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.write_and_run.by_hand import with_options
 from chainsim.cli.write_and_run.run_request import Request
-from chainsim.runs.memory import require_memory, steady_transactions
+from chainsim.runs.assembly.memory_limit import require_memory, steady_transactions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
 from scenarios.converting.load_options import MIN_US, first_load, rate_with_unit

@@ -20,7 +20,7 @@ from chainsim.processes.local.feasibility import possible as playable
 from chainsim.processes.local.run import started
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation
-from chainsim.runs.recorded import Played, RunFailed, run_recorded
+from chainsim.runs.folder_writing.recorded import Played, RunFailed, run_recorded
 from chainsim.support.exit_codes import ExitCode, Refused, require_real_nodes
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import long_duration, plural, seconds

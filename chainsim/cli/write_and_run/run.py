@@ -16,7 +16,7 @@ from chainsim.cli.common.run_output import show
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.cli.write_and_run.run_request import Request
 from chainsim.protocols.external.commands import require_internal
-from chainsim.runs.new_folder import removed_if_cut
+from chainsim.runs.folder_writing.new_folder import removed_if_cut
 from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:
@@ -317,7 +317,7 @@ def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     from chainsim.cli.common.progress import estimating, watching
     from chainsim.cli.write_and_run import load_options
-    from chainsim.runs.recorded import record, run_recorded
+    from chainsim.runs.folder_writing.recorded import record, run_recorded
     from scenarios.converting.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
@@ -336,7 +336,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     further = _further_checks(request, loaded)
     cores = None
     if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
-        from chainsim.runs.paired_run import run_paired, usable_cores
+        from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 
         cores = usable_cores()  # before the progress bar's thread
 

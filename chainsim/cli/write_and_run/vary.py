@@ -28,7 +28,7 @@ from chainsim.cli.write_and_run.variation_output import show_conclusion, show_ro
 from chainsim.cli.write_and_run.variation_table import (
     search_columns,
 )
-from chainsim.runs.joint_load import MAX_REQUESTS
+from chainsim.runs.load_tests.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, grid
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
 from chainsim.studies.stress.findings.analysis import Analysis

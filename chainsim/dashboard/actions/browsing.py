@@ -13,7 +13,7 @@ from chainsim.chain.browse.values import ROWS
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.storage import run_folder
 from chainsim.results.values.fork import Fork
-from chainsim.runs.run_database import write_present
+from chainsim.runs.folder_writing.run_database import write_present
 from chainsim.support.exit_codes import Refused
 from scenarios.syntax.typed_line import unquoted
 

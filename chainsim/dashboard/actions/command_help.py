@@ -8,7 +8,7 @@ import msgspec
 
 from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, split_commands
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
 from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import MAX_LISTED, by_group
 from scenarios.faults import FAULTS

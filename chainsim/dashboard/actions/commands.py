@@ -15,8 +15,8 @@ from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.highlights.fault_lines import revived_crashes
-from chainsim.runs.live_verbs import SentVerb
-from chainsim.runs.recording import ended
+from chainsim.runs.live_business.live_verbs import SentVerb
+from chainsim.runs.live_business.recording import ended
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.transactions import refusal_line
 from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit

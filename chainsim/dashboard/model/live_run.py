@@ -20,8 +20,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
-from chainsim.runs.live_plan import extend_plan
-from chainsim.runs.recording import Recording
+from chainsim.runs.live_business.live_plan import extend_plan
+from chainsim.runs.live_business.recording import Recording
 from chainsim.simulation.scheduler import Entry
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder

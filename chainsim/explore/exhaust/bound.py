@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from chainsim.runs.settings import own_tuning, parameters
+from chainsim.runs.assembly.settings import own_tuning, parameters
 from chainsim.support.text.quantities import plural
 from consensus.common.replica import Replica
 from consensus.crypto import Verifier

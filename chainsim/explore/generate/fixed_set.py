@@ -6,7 +6,7 @@ import gc
 from types import FunctionType, ModuleType
 from typing import Final
 
-from chainsim.runs.settings import chain_spec
+from chainsim.runs.assembly.settings import chain_spec
 from chainsim.support.guard import Guard
 from consensus.protocol import PROTOCOLS, Environment
 from nodes.validator import Validator

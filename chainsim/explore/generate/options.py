@@ -18,7 +18,7 @@ from chainsim.explore.generate.faults.rare_faults import TOLERATED_US, rare_kind
 from chainsim.explore.generate.faults.view_changes import requests_across_hold
 from chainsim.explore.generate.limits import has_room, may_shrink_windows
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, table_of
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import Skew
 from scenarios.faults.membership import RotateKey

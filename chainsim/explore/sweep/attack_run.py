@@ -17,7 +17,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.results.history.request_log import RequestRow
 from chainsim.runs.build import Simulation
-from chainsim.runs.patience import NoProgress
+from chainsim.runs.long_runs.progress_limit import NoProgress
 from chainsim.simulation.scheduler import Scheduler
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import checkpoint

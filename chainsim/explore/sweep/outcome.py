@@ -31,10 +31,10 @@ from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import is_named, is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.digest_guard import ForeignDigest
-from chainsim.runs.patience import NoProgress, impatient
-from chainsim.runs.users_errors import origin_of
-from chainsim.runs.variants import lost_checks_note
+from chainsim.runs.long_runs.progress_limit import NoProgress, impatient
+from chainsim.runs.users_code.digest_guard import ForeignDigest
+from chainsim.runs.users_code.users_errors import origin_of
+from chainsim.runs.users_code.variants import lost_checks_note
 from chainsim.simulation.status import Progress, messages
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.stopping import Abandoned, checkpoint

@@ -60,7 +60,7 @@ from chainsim.results.measurement import Reading
 from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.summary import Ending
 from chainsim.runs.build import Simulation
-from chainsim.runs.recorded import Played
+from chainsim.runs.folder_writing.recorded import Played
 from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder

@@ -32,7 +32,7 @@ from chainsim.processes.local.commands import (
 )
 from chainsim.processes.local.conditions import Conditions
 from chainsim.processes.local.faulty_driver import FaultyDriver
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import AccessChanged

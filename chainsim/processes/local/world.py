@@ -15,7 +15,7 @@ from chainsim.processes.local.child import Child
 from chainsim.processes.local.commands import ActiveFault, Faults, Open, Order, Orders
 from chainsim.processes.local.machine import Machine
 from chainsim.processes.local.supervisor import Supervisor
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost

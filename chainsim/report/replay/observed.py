@@ -28,8 +28,8 @@ from chainsim.results.history.run_history import History
 from chainsim.results.storage import run_folder
 from chainsim.results.tables.requests.table import Requests, read_requests
 from chainsim.results.values.summary import RunSummary, from_json
+from chainsim.runs.assembly.settings import parameters, world_settings
 from chainsim.runs.replay import REAL, UNREADABLE, replay
-from chainsim.runs.settings import parameters, world_settings
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted, Refused
 from chainsim.support.output_files import ended_in_error

@@ -20,7 +20,7 @@ A predicted rate begins with the scenario's own load at the range's low end, whi
 search early. A probe of the high end follows, which has no checks and only chooses the next run.
 
 The bottleneck is that of the lowest value that fails. Unless the network kept up with that value, a
-trial tests it (``chainsim/runs/relief.py``).
+trial tests it (``chainsim/runs/load_tests/relief.py``).
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck
-from chainsim.runs.joint_load import SteadyLoad, as_pure_load, steady_load
-from chainsim.runs.load_probe import rough_rate
+from chainsim.runs.load_tests.joint_load import SteadyLoad, as_pure_load, steady_load
+from chainsim.runs.load_tests.load_probe import rough_rate
 from chainsim.studies.planning.variation import (
     TOLERANCE,
     Limit,

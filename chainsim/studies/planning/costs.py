@@ -22,11 +22,11 @@ from chainsim.results.history.request_log import refusals_in
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import for_expectations
-from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
-from chainsim.runs.forecast import Watch
-from chainsim.runs.joint_load import SteadyLoad, steady_load
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
+from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.long_runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs, Idle, projected
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak, stored_size
 from chainsim.studies.planning.horizon import ALWAYS_OPEN, YEAR_DAYS, Horizon

@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.runs.settings import parameters
+from chainsim.runs.assembly.settings import parameters
 from consensus.encoding import encode
 from nodes import wal
 from nodes.block import Block

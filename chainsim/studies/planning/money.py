@@ -30,7 +30,7 @@ from chainsim.results.values.money.totals import (
 )
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.outcome import Concern
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.stored_story import StoredStory, stored_story
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken

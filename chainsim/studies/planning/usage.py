@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import asdict
 
-from chainsim.runs.utilisation import is_withdrawn
+from chainsim.runs.load_tests.utilisation import is_withdrawn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
 from consensus.types import NodeId

@@ -29,13 +29,13 @@ from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
 from chainsim.results.values.window import UPPER_BOUND, may_hide_stop
-from chainsim.runs.bottleneck import by_trial, identify, with_bottlenecks
 from chainsim.runs.build import build
-from chainsim.runs.joint_load import SteadyLoad, steady_load
-from chainsim.runs.load_probe import with_probe
+from chainsim.runs.load_tests.bottleneck import by_trial, identify, with_bottlenecks
+from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
+from chainsim.runs.load_tests.load_probe import with_probe
+from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.runs.schedule_run import ScheduledRun
-from chainsim.runs.users_errors import keeping_origin
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.users_code.users_errors import keeping_origin
 from chainsim.studies.planning.money import Money, money_of
 from chainsim.studies.planning.usage import Meter
 from chainsim.support.exit_codes import Refused

@@ -11,9 +11,9 @@ from typing import Final
 
 from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
 from chainsim.runs.baseline import SHARED, undisturbed
-from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed
-from chainsim.runs.child_processes import Forks, exit_if_orphaned
+from chainsim.runs.paired_runs.branching import start_us
+from chainsim.runs.paired_runs.child_processes import Forks, exit_if_orphaned
 from chainsim.studies.planning.variation import Point, RunRow, measure
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.variants import Variants

@@ -24,21 +24,21 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.figures.reference import Reference
-from chainsim.runs.branching import (
+from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
     has_usual_clients,
     has_usual_deadlines,
     start_us,
 )
-from chainsim.runs.child_processes import (
+from chainsim.runs.paired_runs.child_processes import (
     Children,
     Forks,
     await_readable,
     exit_if_orphaned,
     send_result,
 )
-from chainsim.runs.users_errors import keeping_origin
+from chainsim.runs.users_code.users_errors import keeping_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure
 from chainsim.studies.stress.screening.refusals import obstacle_in

@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.results.values.nodes import Censored
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

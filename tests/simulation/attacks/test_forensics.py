@@ -9,8 +9,8 @@ import pytest
 
 from chainsim.results.history.evidence import evidence_file, judge
 from chainsim.results.history.validator_logs import Investigation
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.runs.forensics import investigate_run
-from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager
 import pytest
 
 import consensus.limits
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.simulation.swaps import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.common import requests

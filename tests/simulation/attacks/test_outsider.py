@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim import open_run
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.simulation.swaps import swapped
 from chainsim.testing import WrongUse, cluster
 from consensus.common.ballot import Ballot

@@ -10,8 +10,9 @@ from chainsim.api.sweep_plan import Plan
 from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.wording.outcome.verdict import full_verdict
-from chainsim.runs import build, message_cap
-from chainsim.runs.recorded import summarise
+from chainsim.runs import build
+from chainsim.runs.assembly import message_cap
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 from tests.cases import sized
 from tests.mutants.further import MUTANTS

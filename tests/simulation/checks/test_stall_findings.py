@@ -12,7 +12,7 @@ from chainsim.checks.base import Stall
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, to_json
 from chainsim.runs import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import load_text
 

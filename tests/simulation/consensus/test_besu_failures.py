@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.utilisation import Utilisation
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

@@ -159,7 +159,7 @@ def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
 def test_message_flood_that_reaches_the_message_limit_fails_liveness(
     bandwidth: str, monkeypatch
 ) -> None:
-    monkeypatch.setattr("chainsim.runs.message_cap.SETTLING_MESSAGES", 10_000)
+    monkeypatch.setattr("chainsim.runs.assembly.message_cap.SETTLING_MESSAGES", 10_000)
     text = SCENARIO.format(n=3, protocol=f"{__name__}:OnlyRetransmits", latency="5ms")
     overrides = ["duration=5s", f"network.bandwidth={bandwidth}"]
     assert build(load_text(text, overrides=overrides)).run().exit_code == 4

@@ -11,8 +11,8 @@ import pytest
 import chainsim
 from chainsim.report.wording.summary.network_tables import watcher_table
 from chainsim.results.figures.run_result import RunResult
-from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.folder_writing import recorded
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, MessageMoved, Proven, Reached, Record

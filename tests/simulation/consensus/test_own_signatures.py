@@ -9,8 +9,8 @@ import pytest
 
 from chainsim.benchmark.network import decisions
 from chainsim.processes.local.conditions import Conditions
+from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.build import build
-from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from consensus import crypto
 from scenarios.loader import load_text

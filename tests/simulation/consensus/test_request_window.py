@@ -6,8 +6,8 @@ import pytest
 
 from chainsim.report.wording.outcome.remarks import full_windows, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
-from chainsim.runs.bottleneck import by_trial
 from chainsim.runs.build import build
+from chainsim.runs.load_tests.bottleneck import by_trial
 from scenarios.loader import load_text
 
 SECOND = 1_000_000

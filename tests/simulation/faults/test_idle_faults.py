@@ -10,7 +10,7 @@ from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.simulation.faults.idle import ONE_AT_A_TIME
 from scenarios.loader import load_text
 from tests.simulation.markets.market_day import down, pay, scenario, script

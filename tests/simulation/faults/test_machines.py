@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.processes.local.feasibility import ignored_hardware
-from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.trace import records
 from consensus.encoding import encode
 from consensus.limits import request_is_bounded

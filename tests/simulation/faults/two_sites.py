@@ -1,7 +1,7 @@
 """A small network with cities and a steady load, for tests of entry nodes and standby sites."""
 
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 
 SECOND = 1_000_000

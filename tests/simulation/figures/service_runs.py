@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 
 SECOND = 1_000_000

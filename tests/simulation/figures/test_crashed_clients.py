@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from tests.simulation.figures.service_runs import SECOND
 from tests.simulation.markets.market_day import pay, scenario, script
 

@@ -10,7 +10,7 @@ from chainsim.dashboard.model.margin import margin
 from chainsim.report.replay.observed import recorded_requests
 from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.summary.validator_rows import leader_rows, outage_rows
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.studies.stress.screening.refusals import obstacle_in
 from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica

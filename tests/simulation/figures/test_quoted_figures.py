@@ -11,7 +11,7 @@ from chainsim.report.wording.outcome.verdict import full_verdict, verdict
 from chainsim.report.wording.settlements.obligations import delays
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 from tests.unit.cli.printed import told

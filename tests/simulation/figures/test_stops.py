@@ -8,7 +8,7 @@ from chainsim.report.pages.tables import figures, key_figures
 from chainsim.report.wording.summary.rows import figure_rows
 from chainsim.results.judging.named import named_complaints
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.variation import measure
 from scenarios.loader import load_text
 

@@ -16,8 +16,8 @@ from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
-from chainsim.runs.joint_load import steady_load
-from chainsim.runs.recorded import run_recorded, summarise
+from chainsim.runs.folder_writing.recorded import run_recorded, summarise
+from chainsim.runs.load_tests.joint_load import steady_load
 from chainsim.studies.planning.cost_figures import Idle
 from chainsim.studies.planning.costs import Costs, Work, measure
 from chainsim.studies.planning.horizon import horizon_of

@@ -12,7 +12,7 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.money.market import Liquidity
 from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load
 from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario, totals
 

@@ -10,9 +10,9 @@ import chainsim
 from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.notices import Notice
+from chainsim.runs.assembly.byzantine_validators import hostile_validators
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.hostility import hostile_validators
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from consensus.common.ballot import Ballot
 from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text

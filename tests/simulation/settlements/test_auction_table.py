@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.results.values.money.market import Auction
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from tests.simulation.stories.money_stories import auction, bid, story
 
 pytestmark = pytest.mark.slow

@@ -19,7 +19,7 @@ from chainsim.report.replay.observed import observe
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary, from_json, to_json
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.simulation.stories.money_stories import BOND, MARKET, offer, step, trade

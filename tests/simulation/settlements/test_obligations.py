@@ -17,7 +17,7 @@ from chainsim.results.history.receipts import receipts_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load

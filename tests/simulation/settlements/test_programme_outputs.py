@@ -8,7 +8,7 @@ from chainsim.report.pages.tables import figure_names
 from chainsim.report.terminal.timeline import loads
 from chainsim.report.terminal.timeline_chart import timeline
 from chainsim.report.wording.settlements.obligations import result
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.printed import full
 from tests.unit.scenarios.bill_programme import TEXT

@@ -9,7 +9,7 @@ from chainsim.report.wording.outcome.verdict import MAX_PHRASES, full_verdict, h
 from chainsim.results.tables.settlements.rows import requested
 from chainsim.results.wording import changes as wording
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.markets.euro_market import (
     AUCTION,

@@ -12,8 +12,8 @@ from rich.console import Console
 from chainsim.report.terminal.summary import print_summary
 from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.runs.build import build
-from chainsim.runs.live_verbs import LiveVerbs
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.runs.live_business.live_verbs import LiveVerbs
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.verbs.spec import Verb

@@ -95,7 +95,7 @@ def facts_of(text: str) -> dict[str, Any]:
     from chainsim.report.pages.tables import key_figures
     from chainsim.report.wording.outcome.verdict import verdict
     from chainsim.runs.build import build
-    from chainsim.runs.recorded import summarise
+    from chainsim.runs.folder_writing.recorded import summarise
     from scenarios.loader import load_text
 
     scenario = load_text(text)

@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.report.wording.settlements.changes import headline
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told

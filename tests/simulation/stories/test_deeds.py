@@ -15,7 +15,7 @@ from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.support.text.quantities import plural, seconds
 from scenarios.loader import load, load_text
 from tests.unit.cli.printed import told

@@ -10,7 +10,7 @@ from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told

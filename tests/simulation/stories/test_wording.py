@@ -11,7 +11,7 @@ import pytest
 from chainsim.dashboard.model.facts import run_info
 from chainsim.results.values.summary import to_json
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.nonsense import facts_of
 from tests.sources import ROOT

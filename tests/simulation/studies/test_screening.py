@@ -16,7 +16,7 @@ from chainsim.api.loading import load
 from chainsim.cli import main
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.screening import estimates, rows
 from chainsim.studies.stress.screening.probe import Probe

@@ -14,7 +14,7 @@ from chainsim.api.loading import load
 from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.baseline import BESIDE, SHARED
-from chainsim.runs.child_processes import Children, Forks, await_readable
+from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
 from chainsim.studies.planning.variation import MeteredRun, measure
 from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch

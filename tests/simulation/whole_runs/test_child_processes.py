@@ -14,7 +14,7 @@ import pytest
 
 from chainsim.api.loading import load
 from chainsim.protocols.external import commands
-from chainsim.runs.child_processes import Children, Forks
+from chainsim.runs.paired_runs.child_processes import Children, Forks
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.shared_run import SharedRun
 from tests.simulation.studies.screened_day import DAY

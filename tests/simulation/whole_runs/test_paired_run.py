@@ -19,11 +19,11 @@ from chainsim.api.loading import load
 from chainsim.examples import tendermint
 from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
-from chainsim.runs import paired_run
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
-from chainsim.runs.paired_run import run_paired, usable_cores
-from chainsim.runs.recorded import record
+from chainsim.runs.folder_writing.recorded import record
+from chainsim.runs.paired_runs import paired_run
+from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 from chainsim.simulation import scheduler
 from chainsim.support.exit_codes import Interrupted
 from tests.properties.sites import site_market
@@ -190,8 +190,8 @@ def refuse():
 @pytest.mark.parametrize(
     ("target", "failure"),
     [
-        ("chainsim.runs.paired_run.end_as_baseline", kill_self),
-        ("chainsim.runs.paired_run.end_as_baseline", None),  # raises an exception
+        ("chainsim.runs.paired_runs.paired_run.end_as_baseline", kill_self),
+        ("chainsim.runs.paired_runs.paired_run.end_as_baseline", None),  # raises an exception
         ("os.fork", refuse),
     ],
 )

@@ -8,7 +8,7 @@ import pytest
 
 import chainsim as api
 from chainsim.runs import build
-from chainsim.runs.idle_cost import long_run_warning
+from chainsim.runs.long_runs.idle_cost import long_run_warning
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim, chainsim
 

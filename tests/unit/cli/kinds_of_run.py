@@ -12,7 +12,7 @@ from pathlib import Path
 import chainsim
 from chainsim.protocols.external import ChildFailure
 from chainsim.runs.build import build
-from chainsim.runs.recorded import Played, play, record
+from chainsim.runs.folder_writing.recorded import Played, play, record
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 from tests.stored.releases import STORED

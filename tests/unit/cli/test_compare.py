@@ -12,7 +12,7 @@ import pytest
 
 import chainsim as api
 from chainsim.cli.study_run import report
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.stress_market import MARKET

@@ -23,7 +23,7 @@ from chainsim.chain.entries import Chain, read_chain
 from chainsim.chain.export import workbook
 from chainsim.chain.export.beancount import journal
 from chainsim.chain.export.tables import TABLES
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim
 

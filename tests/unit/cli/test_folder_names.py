@@ -38,7 +38,7 @@ def test_run_in_a_folder_with_an_unusual_name_can_be_exported(
 @pytest.mark.parametrize(
     ("arguments", "out", "work"),
     [
-        (("run", "quick"), TOO_DEEP, "chainsim.runs.recorded.build"),
+        (("run", "quick"), TOO_DEEP, "chainsim.runs.folder_writing.recorded.build"),
         (("explore", "explore-base"), TOO_DEEP, "chainsim.api.exploring.workers"),
         (("exhaust", "quick"), "small.toml/runs", "chainsim.explore.exhaust.search.Search"),
         (("stress", "sovereign-week"), "small.toml/runs", "chainsim.api.stress.StressJob"),

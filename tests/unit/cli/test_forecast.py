@@ -8,7 +8,7 @@ from itertools import count
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.forecast import WINDOW_NS, Forecast
+from chainsim.runs.long_runs.forecast import WINDOW_NS, Forecast
 from chainsim.simulation import empty_sample, scheduler
 from chainsim.simulation.status import BaselineProgress
 from chainsim.support import wall_clock
@@ -33,7 +33,7 @@ RANDOM_STATUS = 'faults=[{kind="mangle", at="1s", type="status", probability=0.5
 
 def warning(monkeypatch, until_s, *settings, samples_before=0, baseline=None):
     """The warning of a run whose first ``until_s`` of virtual time take one window."""
-    monkeypatch.setattr("chainsim.runs.forecast.SAMPLES_BEFORE", samples_before)
+    monkeypatch.setattr("chainsim.runs.long_runs.forecast.SAMPLES_BEFORE", samples_before)
     now = [0]
     monkeypatch.setattr(wall_clock, "now_ns", lambda: now[0])
     simulation = build(loader.load_text(LATE, overrides=settings))

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.recorded import Played, play, run_recorded
+from chainsim.runs.folder_writing.recorded import Played, play, run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 

@@ -7,7 +7,7 @@ import pytest
 from chainsim.checks.money import queues as queue_check
 from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from nodes.ledger.queues import queue_rules
 from scenarios.loader import load_text
 from tests.unit.cli.printed import told

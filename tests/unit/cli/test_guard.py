@@ -16,8 +16,8 @@ import pytest
 
 import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
-from chainsim.runs.child_processes import Forks
-from chainsim.runs.users_errors import origin_of
+from chainsim.runs.paired_runs.child_processes import Forks
+from chainsim.runs.users_code.users_errors import origin_of
 from chainsim.studies.planning.variation import measure
 from chainsim.support.guard import TIMEOUT_VARIABLE
 from tests.unit.cli.conftest import Chainsim

@@ -11,7 +11,7 @@ import xlwt
 from xlsxwriter import Workbook
 
 from chainsim.explore.sweep.cluster_code import fingerprint
-from chainsim.runs import memory
+from chainsim.runs.assembly import memory_limit
 from scenarios.files.sheets import MAX_SHEETS, FileError, sheets
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.scenarios.workbook import write_workbook
@@ -81,7 +81,7 @@ def test_a_huge_vary_grid_is_refused(chainsim: Chainsim, command: str) -> None:
 def test_a_plan_larger_than_memory_is_refused_and_leaves_no_run(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(memory, "memory_limit", lambda: 10**8)
+    monkeypatch.setattr(memory_limit, "memory_limit", lambda: 10**8)
     done = chainsim("run", "small.toml", "--set", "workload[0].rate=100000/s")
     assert (done.returncode, "100,000 transactions" in done.stderr) == (2, True)
     assert not list(Path().glob("runs/*"))

@@ -12,7 +12,7 @@ from chainsim.report.comparison.differences import compare
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.figures.validators.seats import terms
 from chainsim.results.values.summary import RunSummary, Term
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from consensus.types import Committee, Member
 from scenarios.loader import load, load_text
 

@@ -15,7 +15,7 @@ from chainsim.examples.paxos import Paxos
 from chainsim.explore.sweep.strategies import OFFERED
 from chainsim.explore.sweep.terminal import caveats
 from chainsim.runs.build import build
-from chainsim.runs.users_errors import origin_of
+from chainsim.runs.users_code.users_errors import origin_of
 from chainsim.studies.planning.variation import measure
 from chainsim.testing import CheckFailed, NoVerdict, Untested, WrongUse, cluster
 from chainsim.trace.records import Executed

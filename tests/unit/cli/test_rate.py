@@ -218,6 +218,6 @@ def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
     def interrupt(*_arguments, **_options):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("chainsim.runs.recorded.record", interrupt)
+    monkeypatch.setattr("chainsim.runs.folder_writing.recorded.record", interrupt)
     done = chainsim("run", "--rate", "5000", "--duration", "20s")
     assert "The load has 100,000 transactions." in done.stderr

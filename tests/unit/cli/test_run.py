@@ -336,7 +336,7 @@ def test_error_while_summarising_is_reported_with_its_original_cause(
     def broken(*_arguments: object) -> None:
         raise ZeroDivisionError("ours")
 
-    monkeypatch.setattr("chainsim.runs.recorded.summarise", broken)
+    monkeypatch.setattr("chainsim.runs.folder_writing.recorded.summarise", broken)
     done = chainsim("run", small)
     assert done.returncode == 70
     assert "ZeroDivisionError: ours" in done.stderr

@@ -11,8 +11,8 @@ import pytest
 
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import RunNotFound
-from chainsim.runs import new_folder
-from chainsim.runs.new_folder import Unwritable
+from chainsim.runs.folder_writing import new_folder
+from chainsim.runs.folder_writing.new_folder import Unwritable
 from tests.unit.cli.conftest import Chainsim
 
 

@@ -47,7 +47,7 @@ def exit_code(*arguments: object) -> object:
 @pytest.mark.parametrize(
     ("command", "stage"),
     [
-        ("run", "runs.recorded.build"),
+        ("run", "runs.folder_writing.recorded.build"),
         ("run", "api.loading.keep_inputs"),
         ("run --real", "processes.local.run.RealRun"),
         ("deploy", "processes.deployed.deploy.sync_tree"),
@@ -72,7 +72,7 @@ def test_ctrl_c_during_start_up_exits_130(signal_before):
 
 @pytest.mark.slow
 def test_a_second_sighup_does_not_cut_the_cleanup(signal_before, small, tmp_path, monkeypatch):
-    signal_before("chainsim.runs.recorded.summarise", signal.SIGHUP)
+    signal_before("chainsim.runs.folder_writing.recorded.summarise", signal.SIGHUP)
     signal_before("shutil.rmtree", signal.SIGHUP)
     code = exit_code("run", tmp_path / small, "--out", tmp_path / "out")
     monkeypatch.undo()  # pytest uses rmtree too
@@ -83,7 +83,7 @@ def test_a_second_sighup_does_not_cut_the_cleanup(signal_before, small, tmp_path
 @pytest.mark.slow
 def test_a_run_under_nohup_ignores_sighup(signal_before, small, tmp_path):
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    signal_before("chainsim.runs.recorded.build", signal.SIGHUP)
+    signal_before("chainsim.runs.folder_writing.recorded.build", signal.SIGHUP)
     assert exit_code("run", tmp_path / small, "--out", tmp_path / "out") == 0
 
 

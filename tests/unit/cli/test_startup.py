@@ -82,7 +82,7 @@ UNWANTED_IN_CALL = {
     "cluster": (
         *UNWANTED_IN_PYTHON,
         "chainsim.processes.deployed.reading",
-        "chainsim.runs.new_folder",
+        "chainsim.runs.folder_writing.new_folder",
     ),
 }
 

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from chainsim.results.history.evidence import EvidenceFile, Malformed, judge, read_evidence
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from consensus.crypto import SCHEMES, Ed25519Scheme
 from consensus.evidence import Verdict
 from consensus.messages import signed

@@ -11,7 +11,7 @@ import psutil
 import pytest
 
 from chainsim.chain import database
-from chainsim.runs import new_folder
+from chainsim.runs.folder_writing import new_folder
 from chainsim.support import system
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.system import files

@@ -8,8 +8,8 @@ import matplotlib
 import pytest
 
 from chainsim.report.exports import slides
-from chainsim.runs import new_folder
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing import new_folder
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL
 from tests.unit.folders import contents, size_limit

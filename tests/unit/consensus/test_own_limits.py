@@ -19,7 +19,7 @@ from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.explore.sweep.terminal import caveats
 from chainsim.protocols.external import commands
-from chainsim.runs.digest_guard import ForeignDigest
+from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.testing import cluster
 from consensus.declaration import Declaration
 from consensus.effects import Deliver, Milestone

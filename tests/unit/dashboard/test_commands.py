@@ -15,7 +15,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.prompt import PASTE
 from chainsim.dashboard.model.scene import Statement
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.simulation.steps.offer_market import market as offers_market
 from tests.simulation.steps.offer_market import order

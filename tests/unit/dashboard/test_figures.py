@@ -12,7 +12,7 @@ from chainsim.dashboard.model import readings
 from chainsim.dashboard.model.scene import Statement
 from chainsim.report.wording.summary.rows import GAP, figure_rows
 from chainsim.results.figures.formulas import FORMULAS
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import METRICS, Metric

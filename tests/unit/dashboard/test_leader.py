@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.cli.common import dashboard
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.situation import leader
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.records import Reached
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import TEXT, finish, in_view, label, live, screen, small, until

@@ -17,7 +17,7 @@ from chainsim.dashboard.model.scene import statements
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
-from chainsim.runs.recorded import Played, run_recorded
+from chainsim.runs.folder_writing.recorded import Played, run_recorded
 from chainsim.runs.replay import replay
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support.exit_codes import ExitCode

@@ -9,7 +9,7 @@ from chainsim.explore.generate.faults import transfers
 from chainsim.explore.generate.limits import minimums, with_small_limits
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.shrink.passes import default_limits
-from chainsim.runs.settings import parameters
+from chainsim.runs.assembly.settings import parameters
 from consensus.parameters import DEFAULT_LIMITS
 from nodes.tree_pieces import Puzzle
 from scenarios.loader import load

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch
 from nodes.ledger.execution import Ledger

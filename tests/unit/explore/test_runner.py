@@ -17,7 +17,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.pools import Here, executor_for
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts, run_seed

@@ -25,7 +25,7 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.runs.build import Simulation
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.studies.planning.variation import measure
 from chainsim.support import stopping, wall_clock
 from scenarios import loader

@@ -23,7 +23,7 @@ from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.runs.build import build
-from chainsim.runs.recorded import record
+from chainsim.runs.folder_writing.recorded import record
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Predecessor

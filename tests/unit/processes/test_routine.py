@@ -30,7 +30,7 @@ from chainsim.processes.deployed.monitoring import metrics
 from chainsim.processes.deployed.orders import order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.report.wording.settlements import obligations as wording
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.due import DueStep, steps_due

@@ -15,7 +15,7 @@ from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
 from chainsim.processes.gate import Release
 from chainsim.report.wording.outcome.verdict import headline
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from nodes.ledger import request_execution
 from nodes.ledger.execution import Ledger

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from chainsim.report.replay.observed import Observed, observe
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.simulation.runs import BASE

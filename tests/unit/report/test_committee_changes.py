@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.report.replay.observed import Observed, observe
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load
 
 pytestmark = pytest.mark.slow

@@ -12,7 +12,7 @@ import pytest
 from chainsim.report.pages import ledger
 from chainsim.report.replay.observed import Diverged, NoSummary, Observed, Stopped, observe
 from chainsim.report.replay.workload import Workload
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted
 from chainsim.trace.records import Worked

@@ -10,7 +10,7 @@ from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from nodes.byzantine import BEHAVIOURS
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import rows

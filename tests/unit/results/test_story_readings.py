@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import full, told

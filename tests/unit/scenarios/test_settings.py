@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from msgspec.structs import asdict, fields, replace
 
-from chainsim.runs.settings import parameters, world_settings
+from chainsim.runs.assembly.settings import parameters, world_settings
 from consensus.parameters import FIXED, OPTIONAL, Limits, Parameters, QbftOptions
 from nodes.chain_spec import Clients
 from scenarios import loader

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from chainsim.examples.one_leader import OneLeader
-from chainsim.runs.settings import own_tuning
+from chainsim.runs.assembly.settings import own_tuning
 from consensus import protocol
 from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml

@@ -10,9 +10,9 @@ import msgspec
 import pytest
 
 from chainsim.benchmark.network import steady
-from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
-import chainsim.runs.recorded
+import chainsim.runs.folder_writing.recorded
 import chainsim.testing  # noqa: F401
 from scenarios.support import shell
 from tests.sources import ROOT

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from tests.sources import ROOT
 
 pytestmark = pytest.mark.slow

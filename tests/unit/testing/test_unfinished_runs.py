@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.recorded import play
+from chainsim.runs.folder_writing.recorded import play
 from chainsim.runs.replay import Comparison
 from chainsim.testing import cluster, kept_runs
 from chainsim.trace.recorder import Recorder

@@ -13,8 +13,8 @@ from tests.unit.cli.stress_market import MARKET, RATE
 PYTHONS = {"linux": sys.executable, "windows": ROOT / "build/windows/python"}
 POSIX_ONLY = (
     "chainsim/processes/",
-    "chainsim/runs/child_processes.py",
-    "chainsim/runs/paired_run.py",
+    "chainsim/runs/paired_runs/child_processes.py",
+    "chainsim/runs/paired_runs/paired_run.py",
     "chainsim/studies/stress/shared_run.py",
     "chainsim/testing/black_box.py",
     "tools/",

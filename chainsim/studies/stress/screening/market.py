@@ -23,9 +23,9 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementLog, SettlementTable
 from chainsim.results.values.service.periods import Period, Service
 from chainsim.results.values.spans import NEVER_US, Spans
+from chainsim.runs.assembly.dispatching import new_dispatcher, new_steps
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
-from chainsim.runs.dispatching import new_dispatcher, new_steps
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
 from chainsim.simulation.dispatch.verb_run import VerbRun

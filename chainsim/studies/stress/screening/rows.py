@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.money import Money, ScreeningPath
 from chainsim.studies.planning.variation import Point, RunRow, screened_row

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.journal import Journal, Searched

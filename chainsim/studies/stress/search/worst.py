@@ -12,7 +12,7 @@ import msgspec
 from chainsim.results.figures.harm.held_up import HoldUpRule
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import Spans
-from chainsim.runs.child_processes import Forks
+from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
 from chainsim.studies.stress.screening.rows import Screening
 from chainsim.studies.stress.search.own_starts import (

@@ -18,7 +18,7 @@ from chainsim.protocols.timeline import causes, selection, stored, view
 from chainsim.protocols.timeline.collector import Collector
 from chainsim.protocols.timeline.steps import Item, Timeline, TimelineStep
 from chainsim.results.values.summary import FirstViolation
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled
 from consensus.effects import Broadcast, Persist

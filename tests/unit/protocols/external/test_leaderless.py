@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.runs.vote_times import timeout_warning
+from chainsim.runs.assembly.vote_times import timeout_warning
 from scenarios.loader import load_text
 from tests.unit.cli.printed import told
 from tests.unit.protocols.external.leaderless_nodes import Leaderless, LedOnce

@@ -18,7 +18,7 @@ from chainsim.protocols.external import commands, setting
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace import activity
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim, chainsim, process

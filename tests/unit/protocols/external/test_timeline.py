@@ -22,7 +22,7 @@ from chainsim.protocols.timeline.steps import Item, TimelineStep
 from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.replay.observed import observe
 from chainsim.runs.build import build
-from chainsim.runs.recorded import run_recorded
+from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

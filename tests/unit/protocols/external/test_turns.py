@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.protocols.external import commands, setting
 from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
+from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

@@ -17,7 +17,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.protocols.external import commands
 from chainsim.protocols.protocol_run.replay import scenario_of
-from chainsim.runs import patience
+from chainsim.runs.long_runs import progress_limit
 from chainsim.support.exit_codes import Refused
 from scenarios.loader import load
 from scenarios.tables import schedule_spec as spec
@@ -134,7 +134,7 @@ def test_a_seed_in_which_nothing_is_decided_has_not_judged_safety(
     ("protocol", "limit"), [(Chatty, "MAX_MESSAGES"), (Busy, "MAX_DECIDING_MESSAGES")]
 )
 def test_a_full_run_without_progress_is_given_up_as_undecided(monkeypatch, protocol, limit):
-    monkeypatch.setattr(patience, limit, 300)
+    monkeypatch.setattr(progress_limit, limit, 300)
     outcome = run_scenario(replace(base(protocol), explore=None), gives_up=True)
     assert (outcome.undecided, outcome.found) == (True, ())
 

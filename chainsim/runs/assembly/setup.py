@@ -8,10 +8,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.runs.assembly.memory_limit import require_memory
+from chainsim.runs.assembly.nodes import NodeFactories
+from chainsim.runs.assembly.settings import chain_spec, world_settings
 from chainsim.runs.legacy import CURRENT, Legacy
-from chainsim.runs.memory import require_memory
-from chainsim.runs.nodes import NodeFactories
-from chainsim.runs.settings import chain_spec, world_settings
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.status import unhandled
 from chainsim.simulation.world import World

@@ -21,11 +21,11 @@ from chainsim.results.tables.requests.latency_trend import DRAIN_US, SHORTEST_US
 from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_changes_us, served_load
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
-from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.joint_load import SteadyLoad, steady_load
-from chainsim.runs.users_errors import keeping_origin
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
+from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.users_code.users_errors import keeping_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import abandonable, checkpoint

@@ -16,9 +16,9 @@ from msgspec.structs import replace
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.values.steady_load import Relief, ServedLoad, Use
 from chainsim.runs.build import build
-from chainsim.runs.candidates import Candidate, candidates_of
-from chainsim.runs.joint_load import SteadyLoad, steady_load
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.candidates import Candidate, candidates_of
+from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
+from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from scenarios.schema import ConsensusLimits, Scenario

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from chainsim.runs.build import Simulation
-from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US, skipping_obstacle
+from chainsim.runs.long_runs.idle_cost import FEWER_BLOCKS, LONG_US, skipping_obstacle
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.scheduler import FAULT

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.results import outcome_of
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records

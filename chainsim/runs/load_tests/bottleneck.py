@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck, Relief, ServedLoad, Use, second_half
 from chainsim.runs.build import build
-from chainsim.runs.candidates import Candidate, candidates_of, described
-from chainsim.runs.relief import (
+from chainsim.runs.load_tests.candidates import Candidate, candidates_of, described
+from chainsim.runs.load_tests.relief import (
     MAX_TRIES,
     MIN_GAIN,
     OnProgress,
@@ -23,7 +23,7 @@ from chainsim.runs.relief import (
     try_reliefs,
     written,
 )
-from chainsim.runs.utilisation import Utilisation
+from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support.text.quantities import long_duration, per_second
 from scenarios.schema import Scenario

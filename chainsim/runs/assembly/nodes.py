@@ -10,7 +10,7 @@ from weakref import WeakSet
 
 from msgspec.structs import replace
 
-from chainsim.runs.settings import world_settings
+from chainsim.runs.assembly.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.faults.miscalculations import Miscalculations
 from chainsim.simulation.latency import QUANTILES

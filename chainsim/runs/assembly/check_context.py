@@ -9,8 +9,8 @@ from typing import Final
 from chainsim.checks.context import CheckContext, Watching
 from chainsim.results.history.final_state import standings
 from chainsim.results.values.spans import NEVER_US
-from chainsim.runs.setup import Setup
-from chainsim.runs.vote_times import quorum_round_trip_us
+from chainsim.runs.assembly.setup import Setup
+from chainsim.runs.assembly.vote_times import quorum_round_trip_us
 from chainsim.support.text.moments import Clock, clock_of
 from consensus.messages import CoSignature, Request
 from consensus.protocol import declaration_of

@@ -24,14 +24,14 @@ from chainsim.results.storage import run_folder
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import Load, Messages, MisbehaviourLine, RunSummary, to_json
-from chainsim.runs import new_folder
+from chainsim.runs.assembly.memory_limit import require_memory
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.chain_forks import store_forks
-from chainsim.runs.check_lines import check_line, first_violation
-from chainsim.runs.digest_guard import ForeignDigest
-from chainsim.runs.memory import require_memory
-from chainsim.runs.recorded_code import fingerprints
-from chainsim.runs.run_database import write_database
+from chainsim.runs.folder_writing import new_folder
+from chainsim.runs.folder_writing.chain_forks import store_forks
+from chainsim.runs.folder_writing.check_lines import check_line, first_violation
+from chainsim.runs.folder_writing.run_database import write_database
+from chainsim.runs.users_code.digest_guard import ForeignDigest
+from chainsim.runs.users_code.recorded_code import fingerprints
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
@@ -221,7 +221,7 @@ def _with_probe(
     requests: Requests,
     loads: Sequence[ServedLoad],
 ) -> Sequence[ServedLoad]:
-    from chainsim.runs.load_probe import with_probe  # only load tests need it
+    from chainsim.runs.load_tests.load_probe import with_probe  # only load tests need it
 
     with suppress(Interrupted):  # the run itself is complete, and worth saving
         return with_probe(scenario, requests, loads, progress)
@@ -235,7 +235,7 @@ def _with_bottlenecks(played: Played, progress: Callable[[Progress], None] | Non
     can_repeat = result.world == "simulated" and result.ended != "interrupted"
     if not (can_repeat and any(steady.behind_us for steady in load.steady)):
         return load
-    from chainsim.runs.bottleneck import with_bottlenecks  # most runs keep up
+    from chainsim.runs.load_tests.bottleneck import with_bottlenecks  # most runs keep up
 
     with suppress(Interrupted):  # the run itself is complete, and worth saving
         return msgspec.structs.replace(

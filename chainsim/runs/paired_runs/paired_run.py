@@ -27,7 +27,8 @@ from msgspec.structs import replace
 from chainsim.results.figures.reference import Reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
-from chainsim.runs.branching import (
+from chainsim.runs.build import Simulation, build
+from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
     has_usual_clients,
@@ -35,8 +36,7 @@ from chainsim.runs.branching import (
     shares_beginning,
     start_us,
 )
-from chainsim.runs.build import Simulation, build
-from chainsim.runs.child_processes import Children, await_readable, exit_if_orphaned
+from chainsim.runs.paired_runs.child_processes import Children, await_readable, exit_if_orphaned
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
 from chainsim.support import system

@@ -8,8 +8,8 @@ from functools import cache
 from msgspec import UNSET
 
 from chainsim.checks.context import CheckContext
-from chainsim.runs.joining import Joining
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.joining import Joining
+from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.permissions import Permissions

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.runs.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.setup import Setup
+from chainsim.runs.live_business.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from nodes.ledger.transactions import Transaction
 from scenarios.checking.implied import with_workloads
 from scenarios.faults import Fault, When

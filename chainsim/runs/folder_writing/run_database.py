@@ -13,7 +13,7 @@ from chainsim.chain.origin import describe_chain
 from chainsim.chain.writer import write_chain, write_empty_chain, write_table
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation
-from chainsim.runs.stored_tables import (
+from chainsim.runs.folder_writing.stored_tables import (
     credit_rows,
     liquidity_rows,
     obligation_rows,

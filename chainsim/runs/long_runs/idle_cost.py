@@ -96,7 +96,7 @@ def _warning(subject: str, work: Repetition, length_us: int) -> str:
 
 
 def _empty_blocks(scenario: Scenario) -> Repetition | None:
-    from chainsim.runs.settings import world_settings
+    from chainsim.runs.assembly.settings import world_settings
 
     settings, n = world_settings(scenario), len(scenario.validators)
     if not settings.empty_block_us:
@@ -112,7 +112,7 @@ def _empty_blocks(scenario: Scenario) -> Repetition | None:
 
 
 def _heartbeats(scenario: Scenario) -> Repetition | None:
-    from chainsim.runs.settings import parameters
+    from chainsim.runs.assembly.settings import parameters
 
     protocol, shared = declared(scenario), parameters(scenario)
     advice = skipping_obstacle(scenario)

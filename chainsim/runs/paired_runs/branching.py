@@ -24,7 +24,7 @@ from chainsim.results.figures.reference import Reference, reference_of
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
-from chainsim.runs.child_processes import dump
+from chainsim.runs.paired_runs.child_processes import dump
 from chainsim.simulation.status import Progress
 from consensus.external import command_of
 from consensus.protocol import declaration_of

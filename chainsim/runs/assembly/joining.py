@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.runs.check_context import update_delays
-from chainsim.runs.setup import Setup
+from chainsim.runs.assembly.check_context import update_delays
+from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.dispatch.steps import DispatchStep
 from consensus.types import NodeId
 from nodes.ledger.transactions import ValidatorUpdate

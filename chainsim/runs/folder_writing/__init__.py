@@ -1,0 +1,1 @@
+"""Executes a scenario and writes its run folder. Start at ``recorded``."""

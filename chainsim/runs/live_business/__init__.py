@@ -1,0 +1,1 @@
+"""Adds transactions to a running simulation, for the dashboard and the test kit."""
