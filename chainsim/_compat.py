@@ -221,6 +221,7 @@ MOVED: Final = {
     "studies.planning.steady_load": "runs.load_tests.joint_load",
     "studies.planning.utilisation": "runs.load_tests.utilisation",
     "terminal": "report.terminal",
+    "testing.generator": "testing.random_scenarios.generator",
 }
 
 alias_modules("chainsim", MOVED)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from pluggy import Result
 
     from chainsim.testing import Cluster
-    from chainsim.testing.clock import NetworkClock
+    from chainsim.testing.trio_tests.clock import NetworkClock
 
 _C = TypeVar("_C", bound="Cluster")
 
@@ -142,8 +142,8 @@ def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
     if request.node.get_closest_marker("trio") is None:
         remedy = "write `@pytest.mark.trio` and `async def`, or use the fixture cluster"
         pytest.fail(f"the fixture network needs a trio test: {remedy}", pytrace=False)
-    from chainsim.testing.clock import NetworkClock
-    from chainsim.testing.network import make_network
+    from chainsim.testing.trio_tests.clock import NetworkClock
+    from chainsim.testing.trio_tests.network import make_network
 
     def notify(message: str) -> None:
         with _uncaptured(request.config):
@@ -198,7 +198,7 @@ def pytest_runtest_setup() -> Generator[None, Result[None], None]:
 def pytest_runtest_call(item: pytest.Item) -> None:
     """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
     if "chainsim.testing" in sys.modules:
-        from chainsim.testing import used_clusters
+        from chainsim.testing.false_passes import used_clusters
 
         used_clusters.warn_of_oversights()
 
@@ -220,7 +220,8 @@ def pytest_runtest_makereport(
         if culprit is not None and not any(each is culprit for each in clusters):
             clusters.append(culprit)
         if "chainsim.testing" in sys.modules:
-            from chainsim.testing import kept_runs, used_clusters
+            from chainsim.testing.failure_reports import kept_runs
+            from chainsim.testing.false_passes import used_clusters
 
             saved = clusters or used_clusters.last()  # by a test that takes no fixture
             report.sections.extend(("chainsim", kept_runs.kept(each)) for each in saved)
@@ -238,7 +239,8 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object]
 def _set_current_test(config: pytest.Config, test: str) -> None:
     if "chainsim.testing" not in sys.modules:
         return
-    from chainsim.testing import black_box, used_clusters
+    from chainsim.testing.failure_reports import black_box
+    from chainsim.testing.false_passes import used_clusters
 
     used_clusters.begin(test)
     if black_box.begin(test, lambda: _uncaptured(config)):

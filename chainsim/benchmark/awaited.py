@@ -12,8 +12,8 @@ def payments(count: int) -> Work:
     """Times a test with ``count`` payments in a row, including its checks."""
     import trio  # only this row needs trio and the kit
 
-    from chainsim.testing.clock import NetworkClock
-    from chainsim.testing.network import Network, make_network
+    from chainsim.testing.trio_tests.clock import NetworkClock
+    from chainsim.testing.trio_tests.network import Network, make_network
 
     async def test(network: NetworkClock, payments: int, idle_s: int) -> tuple[Network, int]:
         async with network() as net:

@@ -29,11 +29,11 @@ from collections.abc import Iterable
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
 from chainsim.support.advisories import Advice, Inconclusive, MissedExpectation, NoVerdict, Untested
-from chainsim.testing.base import ProtocolFactory, make_scenario
+from chainsim.testing.arguments.transactions import Order
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
+from chainsim.testing.default_scenario import ProtocolFactory, make_scenario
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
-from chainsim.testing.messages import MessageRow
-from chainsim.testing.orders import Order
+from chainsim.testing.stepping.messages import MessageRow
 from chainsim.testing.wrong_imports import WrongImportFinder
 from consensus.types import Quorum
 from scenarios.user_code.users_checks import Check

@@ -30,21 +30,22 @@ from chainsim.runs.live_business.recording import Recording
 from chainsim.support.advisories import warn
 from chainsim.support.output_files import write_file
 from chainsim.support.text.hints import refuse_unknown
-from chainsim.testing import black_box, used_clusters, verdict
-from chainsim.testing.durations import Duration, duration_us
+from chainsim.testing.arguments.durations import Duration, duration_us
+from chainsim.testing.arguments.faults import flattened
+from chainsim.testing.arguments.predicates import Predicates, name_of, require_function
+from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.fault_operations import Injected
-from chainsim.testing.faults import flattened
-from chainsim.testing.message_rules import MessageRules
-from chainsim.testing.orders import Labels, Order
-from chainsim.testing.oversights import Oversight, Oversights
-from chainsim.testing.party import Controls, PartySession, SimulatedParty
-from chainsim.testing.predicates import Predicates, name_of, require_function
-from chainsim.testing.readings import Readings
-from chainsim.testing.stepper import Stepper
-from chainsim.testing.truth import guarded_run
-from chainsim.testing.unfinished import warn_if_unfinished
-from chainsim.testing.untested import warn_untested
+from chainsim.testing.failure_reports import black_box, verdict
+from chainsim.testing.false_passes import used_clusters
+from chainsim.testing.false_passes.oversights import Oversight, Oversights
+from chainsim.testing.false_passes.truth import guarded_run
+from chainsim.testing.false_passes.unfinished import warn_if_unfinished
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.operations.fault_operations import Injected
+from chainsim.testing.operations.message_rules import MessageRules
+from chainsim.testing.operations.queries import Readings
+from chainsim.testing.parties.party import Controls, PartySession, SimulatedParty
+from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

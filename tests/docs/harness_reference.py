@@ -11,9 +11,9 @@ from chainsim import Node, testing
 from chainsim.checks import CHECKS
 from chainsim.protocols.protocol_run import run
 from chainsim.testing import control
-from chainsim.testing.party import SimulatedParty
-from chainsim.testing.readings import Readings
-from chainsim.testing.unused_hooks import HOOKS
+from chainsim.testing.false_passes.unused_hooks import HOOKS
+from chainsim.testing.operations.queries import Readings
+from chainsim.testing.parties.party import SimulatedParty
 from consensus.declaration import Declaration
 from consensus.pbft.replica import Replica
 from consensus.protocol import ConsensusProtocol

@@ -6,7 +6,7 @@ import pytest
 
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
 import chainsim.runs.folder_writing.recorded
-import chainsim.testing.clock  # noqa: F401
+import chainsim.testing.trio_tests.clock  # noqa: F401
 from scenarios.loader import load
 from tests.docs.pages import ROOT, blocks
 
@@ -56,7 +56,7 @@ import trio
 
 @pytest.mark.trio
 async def test_held(network, monkeypatch):
-    monkeypatch.setattr("chainsim.testing.clock.NOTICE_S", 0)
+    monkeypatch.setattr("chainsim.testing.trio_tests.clock.NOTICE_S", 0)
     stop = threading.Event()
     async with network(), trio.open_nursery() as nursery:
         nursery.start_soon(trio.to_thread.run_sync, stop.wait)

@@ -10,7 +10,7 @@ from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.support.exit_codes import ExitCode
-from chainsim.testing.generator import ends_without_quorum
+from chainsim.testing.random_scenarios.generator import ends_without_quorum
 from consensus.protocol import declaration_of
 from scenarios.schema import Scenario
 

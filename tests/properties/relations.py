@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.environment import with_faults
 from chainsim.simulation import empty_sample
 from chainsim.simulation.latency import model_of
-from chainsim.testing.generator import validated
+from chainsim.testing.random_scenarios.generator import validated
 from nodes.byzantine import BEHAVIOURS
 from scenarios import schema
 from scenarios.faults import When

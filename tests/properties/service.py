@@ -8,7 +8,7 @@ from itertools import combinations, pairwise
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
-from chainsim.testing.generator import generate, is_overloaded, validated
+from chainsim.testing.random_scenarios.generator import generate, is_overloaded, validated
 from nodes.client import Client
 from scenarios.plan.submissions import plan_of
 from scenarios.workload.transfers import Transfers

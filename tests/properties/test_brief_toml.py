@@ -11,7 +11,7 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.shrink.passes import spelt_out
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
-from chainsim.testing.generator import generate, validated
+from chainsim.testing.random_scenarios.generator import generate, validated
 from nodes.ledger.versions import RULES_V4
 from scenarios.loader import brief_toml, load, load_text, shipped
 from scenarios.market.genesis import rules_version

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
-from chainsim.testing.generator import generate
+from chainsim.testing.random_scenarios.generator import generate
 from tests.cases import sized
 from tests.mutants.further import MUTANTS
 from tests.properties.generated import CAPPED, Run, alarms, run

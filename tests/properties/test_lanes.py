@@ -26,7 +26,7 @@ from chainsim.dashboard.panels.charts import charts
 from chainsim.dashboard.panels.lanes import Columns, marks_of
 from chainsim.dashboard.panels.rows import Row
 from chainsim.dashboard.panels.time_axis import time_axis
-from chainsim.testing.generator import generate
+from chainsim.testing.random_scenarios.generator import generate
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Hindered
 from scenarios.loader import load

@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.panels.rows import Painter, length_of
-from chainsim.testing.generator import generate
+from chainsim.testing.random_scenarios.generator import generate
 from scenarios.loader import load, load_text
 from scenarios.support.rng import Stream
 from tests.cases import sized

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.build import build
 from chainsim.simulation import empty_sample, world
-from chainsim.testing.generator import draw_scenario, generate, validated
+from chainsim.testing.random_scenarios.generator import draw_scenario, generate, validated
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Agreed
 from consensus.events import Receive

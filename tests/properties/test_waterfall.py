@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.panels.waterfall import waterfall
-from chainsim.testing.generator import generate
+from chainsim.testing.random_scenarios.generator import generate
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from scenarios.schema import Scenario

@@ -28,7 +28,12 @@ from typing import Any
 
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.protocols.external import commands
-from chainsim.testing.generator import LONG_FAULT_US, ends_without_quorum, generate, is_overloaded
+from chainsim.testing.random_scenarios.generator import (
+    LONG_FAULT_US,
+    ends_without_quorum,
+    generate,
+    is_overloaded,
+)
 from consensus.external import command_of
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml

@@ -3,8 +3,9 @@
 import pytest
 
 import chainsim
-from chainsim.testing import CheckFailed, cluster, kept_runs
-from chainsim.testing.network import make_network
+from chainsim.testing import CheckFailed, cluster
+from chainsim.testing.failure_reports import kept_runs
+from chainsim.testing.trio_tests.network import make_network
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.model import cast_of, hostile_in, model_of, resized
 from chainsim.explore.shrink.passes import default_rules, fewer_validators
 from chainsim.explore.sweep.strategies import WITH_NETWORK, drawn
-from chainsim.testing.generator import generate
+from chainsim.testing.random_scenarios.generator import generate
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.market.committee import keyless_committee

@@ -7,7 +7,7 @@ import pkgutil
 
 import pytest
 
-from chainsim.testing.party import Business
+from chainsim.testing.parties.party import Business
 from scenarios.verbs import kinds
 from scenarios.verbs.spec import OWN_FIELDS, VERB_NAMES
 from scenarios.verbs.table import VERBS
@@ -34,9 +34,9 @@ def test_verbs_declare_exactly_the_other_fields_of_a_step():
 
 @pytest.mark.parametrize("name", VERBS)
 def test_a_party_of_the_test_kit_has_a_method_with_the_fields_of_each_verb(name):
-    assert name in vars(Business), f"add the method `{name}` to chainsim/testing/party.py"
+    assert name in vars(Business), f"add the method `{name}` to chainsim/testing/parties/party.py"
     parameters = set(inspect.signature(vars(Business)[name]).parameters)
     # The party itself is the one that gives or acts, and the custodian of a move.
     implied = {"from_", "by", "to"} if name == "move" else {"from_", "by"}
     missing = set(VERBS[name].fields) - implied - parameters
-    assert not missing, f"`{name}` in chainsim/testing/party.py lacks {sorted(missing)}"
+    assert not missing, f"`{name}` in chainsim/testing/parties/party.py lacks {sorted(missing)}"

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.testing import black_box, cluster
+from chainsim.testing import cluster
+from chainsim.testing.failure_reports import black_box
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.sources import ROOT

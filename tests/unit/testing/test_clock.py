@@ -51,7 +51,7 @@ async def subprocess():
 
 @pytest.mark.parametrize("work", [own_limiter, plain_thread, subprocess])
 async def test_a_deadlock_begins_only_after_real_work(network, monkeypatch, work):
-    monkeypatch.setattr("chainsim.testing.clock.DEADLOCK_S", 0.001)
+    monkeypatch.setattr("chainsim.testing.trio_tests.clock.DEADLOCK_S", 0.001)
     worked = trio.Event()
 
     async def work_and_hang():

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from msgspec.structs import replace
 
 from chainsim.support.exit_codes import ExitCode
-from chainsim.testing.generator import draw_scenario, ends_without_quorum, generate
-from chainsim.testing.generator_machines import with_machines
+from chainsim.testing.random_scenarios.generator import draw_scenario, ends_without_quorum, generate
+from chainsim.testing.random_scenarios.machines import with_machines
 from chainsim.testing.strategies import scenarios
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text, resolved_toml

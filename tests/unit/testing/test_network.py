@@ -90,7 +90,7 @@ async def test_a_payment_without_a_quorum_fails_with_the_diagnosis(network, back
 
 
 async def test_endless_retries_stall_although_another_party_is_served(network, monkeypatch):
-    monkeypatch.setattr("chainsim.testing.stalls.STALL_WAKE_UPS", 5)
+    monkeypatch.setattr("chainsim.testing.trio_tests.stalls.STALL_WAKE_UPS", 5)
 
     async def retry(net):
         net.isolate("bob")
@@ -148,9 +148,9 @@ async def spin(_net):
     ],
 )
 async def test_mistakes_neither_pass_nor_hang(network, monkeypatch, body, error, message):
-    monkeypatch.setattr("chainsim.testing.clock.BUSY_READINGS", 100)
-    monkeypatch.setattr("chainsim.testing.task_driver.IDLE_WAKE_UPS", 10)
-    monkeypatch.setattr("chainsim.testing.clock.DEADLOCK_S", 0.01)
+    monkeypatch.setattr("chainsim.testing.trio_tests.clock.BUSY_READINGS", 100)
+    monkeypatch.setattr("chainsim.testing.trio_tests.task_driver.IDLE_WAKE_UPS", 10)
+    monkeypatch.setattr("chainsim.testing.trio_tests.clock.DEADLOCK_S", 0.01)
     with pytest.raises(error, match=message):
         await play(network, body)
 

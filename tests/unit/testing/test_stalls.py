@@ -10,8 +10,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from chainsim.testing import NotReached
-from chainsim.testing.clock import NetworkClock
-from chainsim.testing.network import make_network
+from chainsim.testing.trio_tests.clock import NetworkClock
+from chainsim.testing.trio_tests.network import make_network
 from tests.cases import sized
 from tests.settlement_bot import MARKET
 
@@ -87,7 +87,7 @@ def test_a_task_may_wake_2000_times_during_a_stall():
 
 
 def test_a_long_stall_is_explained_once(monkeypatch):
-    monkeypatch.setattr("chainsim.testing.clock.NOTICE_S", 0)
+    monkeypatch.setattr("chainsim.testing.trio_tests.clock.NOTICE_S", 0)
     notices = []
     assert pays_after_repair(pay, [200] * 4, [], notices.append)
     (notice,) = notices

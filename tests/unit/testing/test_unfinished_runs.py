@@ -9,7 +9,8 @@ import pytest
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import play
 from chainsim.runs.replay import Comparison
-from chainsim.testing import cluster, kept_runs
+from chainsim.testing import cluster
+from chainsim.testing.failure_reports import kept_runs
 from chainsim.trace.recorder import Recorder
 
 pytestmark = pytest.mark.slow

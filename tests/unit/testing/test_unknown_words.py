@@ -10,7 +10,8 @@ from importlib import import_module
 import pytest
 
 import chainsim
-from chainsim.testing import WrongUse, cluster, used_clusters
+from chainsim.testing import WrongUse, cluster
+from chainsim.testing.false_passes import used_clusters
 from consensus.pbft.replica import Replica
 from scenarios.errors import typing_hint
 from tests.sources import ROOT

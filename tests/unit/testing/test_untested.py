@@ -14,16 +14,9 @@ from msgspec.structs import asdict
 
 from chainsim.processes.deployed.intents import Result
 from chainsim.support import advisories
-from chainsim.testing import (
-    CheckFailed,
-    Cluster,
-    Order,
-    Untested,
-    WrongUse,
-    cluster,
-    kept_runs,
-    used_clusters,
-)
+from chainsim.testing import CheckFailed, Cluster, Order, Untested, WrongUse, cluster
+from chainsim.testing.failure_reports import kept_runs
+from chainsim.testing.false_passes import used_clusters
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults.network import Mangle
 from tests.sources import ROOT

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.testing import WrongUse, cluster
-from chainsim.testing.network import make_network
+from chainsim.testing.trio_tests.network import make_network
 from consensus.pbft.replica import Replica
 from consensus.qbft.replica import Replica as Qbft
 from consensus.raft.replica import Replica as Raft

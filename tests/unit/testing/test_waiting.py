@@ -6,10 +6,12 @@ import ast
 
 import pytest
 
-from chainsim.testing import Inconclusive, NotReached, Untested, cluster, messages, trio_seed
-from chainsim.testing.clock import NetworkClock
+from chainsim.testing import Inconclusive, NotReached, Untested, cluster
+from chainsim.testing.arguments.events import EVENTS, occurrence_of
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.events import EVENTS, occurrence_of
+from chainsim.testing.stepping import messages
+from chainsim.testing.trio_tests import trio_seed
+from chainsim.testing.trio_tests.clock import NetworkClock
 from chainsim.trace import records
 from tests.sources import ROOT
 
@@ -220,7 +222,9 @@ def test_a_private_name_that_trio_lacks_is_named(monkeypatch, table, value):
 
 
 def test_every_private_name_that_is_read_from_trio_is_checked():
-    tree = ast.parse((ROOT / "chainsim/testing/trio_seed.py").read_text(encoding="utf-8"))
+    tree = ast.parse(
+        (ROOT / "chainsim/testing/trio_tests/trio_seed.py").read_text(encoding="utf-8")
+    )
     read = {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
     private = {name for name in read if name.startswith("_") and not name.startswith("__")}
     checked = {name for path in trio_seed._ATTRIBUTES for name in path.split(".")}

@@ -16,7 +16,7 @@ POSIX_ONLY = (
     "chainsim/runs/paired_runs/child_processes.py",
     "chainsim/runs/paired_runs/paired_run.py",
     "chainsim/studies/stress/shared_run.py",
-    "chainsim/testing/black_box.py",
+    "chainsim/testing/failure_reports/black_box.py",
     "tools/",
 )
 

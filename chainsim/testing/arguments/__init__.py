@@ -1,0 +1,1 @@
+"""Checks the arguments of the methods of ``Cluster``, and converts them for the simulation."""

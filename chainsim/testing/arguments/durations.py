@@ -1,0 +1,35 @@
+"""Reads the durations that tests pass to the kit."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.testing.errors import WrongUse
+from chainsim.testing.false_passes.untested import warn_untested
+from scenarios.values.units import UnitError, parse_duration, show_duration
+
+Duration = str | int
+"""``"5s"``, ``"20ms"``, or whole microseconds."""
+
+
+_SHORTEST_LIKELY_US: Final = 1000
+"""A smaller number was probably meant as seconds, except for the steps 0 and 1."""
+
+
+def duration_us(duration: Duration) -> int:
+    """Convert a duration to microseconds. Raises ``WrongUse``."""
+    if isinstance(duration, int):
+        if duration < 0:
+            warn_untested(f"the duration {duration} is negative, so no time passes")
+        elif 1 < duration < _SHORTEST_LIKELY_US:
+            warn_untested(f'{duration} means microseconds: write "{duration}s" or "{duration}us"')
+        return duration
+    try:
+        return parse_duration(str(duration))
+    except UnitError as error:
+        raise WrongUse(f"{error}, got {duration!r}") from None
+
+
+def duration_text(duration: Duration) -> str:
+    """A duration as scenario files write it."""
+    return show_duration(duration_us(duration))

@@ -1,0 +1,204 @@
+"""The trace events that ``Cluster.run_until`` can wait for."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container, Iterable
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.checks.results import outcome_of
+from chainsim.support.advisories import Inconclusive, advise
+from chainsim.support.text.prose import first_few, listed
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.trace import records
+from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
+from consensus.declaration import LEADER_ELECTED, Declaration
+from consensus.external import INVALID_DECISION, NOTE, PARENT
+from consensus.types import NodeId, Sequence, View
+from scenarios.tables.expect_spec import MILESTONES
+
+_SLOT: Final = ("view", "sequence", "height")
+_BLOCK: Final = ("sequence", "height")
+
+EVENTS: Final[dict[str, tuple[str, ...]]] = {
+    **dict.fromkeys((*MILESTONES, VIEW_CHANGE_REQUESTED, DIVERGED, STILL_DIVERGED), _SLOT),
+    **dict.fromkeys(("state-transfer-started", "state-pieces-fetched", "state-transferred"), _SLOT),
+    **dict.fromkeys((INVALID_DECISION, NOTE, PARENT, "signed", "executed"), _SLOT),
+    **dict.fromkeys(("height", "final", "installed", "proven"), _BLOCK),
+    "submitted": ("sequence",),
+    **dict.fromkeys(("up", "down", "paused", "resumed", "moved"), ()),
+    **dict.fromkeys(("timer-fired", "persisted", "accused", "fault-began", "fault-ended"), ()),
+}
+"""The events of ``run_until``, each with its filters besides ``node``. A protocol may declare more.
+``final`` means that a client has its result, and ``up`` that a process starts.
+
+A validator's event is seen only once it is durable. To inject a fault before the fsync, use
+``when``.
+"""
+OF_CLIENTS: Final = ("submitted", "final")
+_OF_PBFT_AND_QBFT: Final = (
+    "pre-prepare-accepted",
+    "prepared",
+    "checkpoint-stable",
+    "view-change-started",
+    "new-view-entered",
+    "epoch-entered",
+    "state-transfer-started",
+    "state-pieces-fetched",
+    "state-piece-refused",
+    "state-transferred",
+    "installed",
+    "accused",
+)
+"""The events that other protocols report only if they choose to."""
+
+
+class Filters(NamedTuple):
+    """The values that an event must have; None accepts any."""
+
+    node: NodeId | None
+    view: View | None
+    sequence: Sequence | None
+    height: Sequence | None
+
+
+class Occurrence(NamedTuple):
+    """A trace record as an event. A value that the event lacks is None."""
+
+    event: str
+    view: View | None = None
+    sequence: Sequence | None = None
+    height: Sequence | None = None
+
+
+def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None:
+    """Warn of each filter that can't apply to an event, or to a predicate."""
+    given = [name for name, value in filters._asdict().items() if value is not None]
+    if count != 1:
+        given.append("count")
+    subject = "a predicate"
+    applicable: tuple[str, ...] = ()
+    if not callable(event):
+        subject = f'the event "{event}"'
+        applicable = ("node", "count", *EVENTS.get(str(event), _SLOT))
+    for name in given:
+        if name not in applicable:
+            warn_untested(f"`{name}` is ignored for {subject}: leave it out")
+    if count < 1 and not callable(event):
+        warn_untested(f"count={count} doesn't wait for {subject}: count from 1")
+
+
+def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Record]) -> None:
+    """Warn if a wait may have timed out only because the protocol lacks its milestone."""
+    if _is_declared(event, protocol):
+        return
+    if any(seen.event == event for seen in filter(None, map(occurrence_of, trace))):
+        return
+    text = (
+        f'this protocol neither declares "{event}" nor has reported it, so the time-out proves '
+        "nothing: wait for a condition instead, such as a change of c.leader or c.views"
+    )
+    advise(Inconclusive(text))
+
+
+def _is_declared(event: str, protocol: Declaration) -> bool:
+    """Whether the declaration of a protocol shows that ``event`` is recorded when it happens."""
+    if event == LEADER_ELECTED:
+        # A hosted protocol need not have leaders, or name them.
+        return protocol.elects and not protocol.is_hosted
+    if event in (INVALID_DECISION, PARENT):
+        return protocol.is_hosted
+    if event in protocol.milestones or event not in _OF_PBFT_AND_QBFT:
+        return True
+    return protocol.speaks_pbft_or_qbft
+
+
+def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
+    """Warn if a wait that looks like one for every validator has counted some of them twice."""
+    nodes = set(watch.met_by)
+    if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
+        missing = listed(first_few(node for node in validators if node not in nodes))
+        text = f'count={len(validators)} counts events, and no "{watch.event}" came from {missing}'
+        advise(Inconclusive(f"{text}: to wait for every validator, use a condition, or node="))
+
+
+def occurrence_of(record: Record) -> Occurrence | None:
+    """The event of a milestone; None for a message, and for a block or state read from disk."""
+    match record:
+        case records.Signed(view=view, sequence=block):
+            return Occurrence("signed", view, block, block)
+        case records.Reached(event=event, view=view, sequence=block):
+            return Occurrence(event, view, block, block)
+        case records.Executed(replayed=False, sequence=block):
+            view = record.block.certificate.view if record.block is not None else 0
+            return Occurrence("executed", view, block, block)
+        case records.Installed(replayed=False, sequence=block):
+            return Occurrence("installed", None, block, block)
+        case records.Proven(sequence=block):
+            return Occurrence("proven", None, block, block)
+        case records.Final(number=number):
+            outcome = outcome_of(record.result)
+            return Occurrence("final", None, number, outcome.height if outcome else 0)
+        case records.Submitted(number=number):
+            return Occurrence("submitted", None, number)
+        case records.NodeChanged(state=state):
+            return Occurrence(state)
+        case records.FaultChanged(active=active):
+            return Occurrence("fault-began" if active else "fault-ended")
+        case _:
+            name = _PLAIN_EVENTS.get(type(record))
+            return Occurrence(name) if name else None
+
+
+_PLAIN_EVENTS: Final[dict[type[Record], str]] = {
+    records.TimerExpired: "timer-fired",
+    records.Persisted: "persisted",
+    records.Moved: "moved",
+    records.Accused: "accused",
+}
+
+
+class Watch(msgspec.Struct):
+    """A predicate on trace records that becomes true after ``left`` matching records."""
+
+    event: str
+    filters: Filters
+    left: int
+    replayed: Container[Record]
+    """The milestones that restarts have replayed, which are no new events."""
+    met_by: list[NodeId] = []
+    """The node of each matching record so far."""
+
+    def __call__(self, record: Record) -> bool:
+        if self.matches(record):
+            self.left -= 1
+            self.met_by.append(record.node)
+        return self.left <= 0
+
+    def matches(self, record: Record) -> bool:
+        """Whether a record is an occurrence of the event that passes the filters."""
+        node, view, sequence, height = self.filters
+        nodes = record.nodes if isinstance(record, records.FaultChanged) else (record.node,)
+        if node is not None and node not in nodes:
+            return False
+        actual = occurrence_of(record)
+        if actual is None:
+            return False
+        if self.event == "height":  # any block from that height on
+            lowest = max(sequence or 0, height or 0)
+            return actual.event == "executed" and (actual.height or 0) >= lowest
+        if actual.event != self.event or record in self.replayed:
+            return False
+        pairs = (view, actual.view), (sequence, actual.sequence), (height, actual.height)
+        return all(None in (wanted, value) or wanted == value for wanted, value in pairs)
+
+    def __str__(self) -> str:
+        parts = [f'"{self.event}"']
+        phrases = "at", "in view", "for sequence", "at height"
+        for phrase, value in zip(phrases, self.filters, strict=True):
+            if value is not None:
+                parts.append(f"{phrase} {value}")
+        if self.left > 1:
+            parts.append(f"({self.left} times more)")
+        return " ".join(parts)

@@ -1,0 +1,151 @@
+"""Builds and validates scenario faults from the keyword arguments of ``Cluster`` methods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from decimal import Decimal
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from chainsim.api.values import importable_name
+from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.false_passes.untested import warn_untested
+from scenarios.converting.stage import FAMILIES
+from scenarios.errors import ScenarioErrors
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.base import STAGE_ENDED
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.membership import VERB_OF
+from scenarios.rewriting.notation import Notation
+from scenarios.rewriting.scenario_toml import written
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import Converter
+from scenarios.values.units import UnitError
+
+T = TypeVar("T", bound=msgspec.Struct)
+
+_FAR_US: Final = 1 << 60
+
+
+def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The kind and fields of a text of ``--fault``, with more ``fields``. Raises ``WrongUse``."""
+    from scenarios.reading.fault_line import add_default_targets, stated_table
+
+    try:
+        table = stated_table(line) | _table(fields)
+    except ScenarioErrors as error:
+        raise WrongUse("; ".join(map(str, error.errors))) from None
+    add_default_targets(table, [validator.id for validator in base.validators])
+    plain = Notation(written(base), {}, ()).plain
+    for key in table.keys() & {"at", "until"}:  # they may be dates or times of day
+        try:
+            table[key] = plain("time", table[key], key)
+        except UnitError as error:
+            raise WrongUse(f"{table['kind']}.{key}: {error}") from None
+    return table
+
+
+def counting_from(fault: Fault, now_us: int) -> Fault:
+    """The fault with a trigger that ignores the past, which a replay would otherwise count."""
+    when = fault.when
+    if when is None or when.event == STAGE_ENDED or (when.since or 0) >= now_us:
+        return fault
+    return msgspec.structs.replace(fault, when=msgspec.structs.replace(when, since=now_us))
+
+
+def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int) -> Fault:
+    """Build a fault from scenario-file fields; by default it begins at ``now_us``.
+
+    A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
+    loader's message if the fields are invalid.
+    """
+    from scenarios.reading import fault_line
+
+    if kind not in FAULTS:
+        raise WrongUse(fault_line.unknown_kind(str(kind)))
+    if kind == "mangle" and any(map(callable, fields.values())):
+        raise WrongUse(
+            'name the type of the messages, as in drop("prepare", to="r3"), and filter with from_, '
+            "to, view, sequence, nth or probability. A function takes the place of the type: "
+            "drop(lambda m: m.sequence > 2). To change messages, write a chainsim.Attack"
+        )
+    table = _table({"kind": kind, **fields})
+    if kind == "stage" and now_us > 0:
+        raise WrongUse("stages follow one another from time 0: add them before time passes")
+    if "when" not in table and kind != "stage":
+        table.setdefault("at", f"{now_us}us")
+    try:
+        fault = fault_line.read_fault(table, base, lambda _unit, value, _path: value)
+    except ScenarioErrors as error:
+        raise WrongUse("; ".join(map(str, error.errors))) from None
+    check_fault(base, fault, now_us)
+    return fault
+
+
+def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
+    """Warn of the ``fields`` that don't narrow or change the fault that was read from them."""
+    for name, value in fields.items():
+        # ``mangle`` itself passes these two as empty tuples.
+        if value == [] or (value == () and name not in ("type", "picks")):
+            warn_untested(f"an empty `{name}` counts as left out, not as none: skip this call")
+    if isinstance(fault, ByzantineFault):
+        for name in fault.given_options():
+            if name not in fault.traits.OPTIONS:
+                warn_untested(f"`{name}` is ignored by {fault.behaviour}: leave it out")
+
+
+def flattened(arguments: Iterable[Any]) -> tuple[Any, ...]:
+    """The arguments of a call, with each list or tuple replaced by its items."""
+    items: list[Any] = []
+    for each in arguments:
+        items += each if isinstance(each, list | tuple) else [each]
+    return tuple(items)
+
+
+def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
+    """Read keyword arguments as the loader reads the table at ``path``. Raises ``WrongUse``."""
+    converter = Converter(FAMILIES)
+    struct = converter.struct(cls, _table(fields), path)
+    if converter.errors:
+        raise WrongUse("; ".join(str(error) for error in converter.errors))
+    assert isinstance(struct, cls)
+    return struct
+
+
+def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
+    """Raise ``WrongUse`` if a fault names unknown nodes, begins in the past, or changes the
+    validator set."""
+    from scenarios.reading.fault_line import problems_alone
+
+    if fault.kind in VERB_OF:
+        raise WrongUse(
+            f"{fault.kind} changes the committee by transactions that are planned before the "
+            "run: write it into a scenario"
+        )
+    if errors := problems_alone(fault, msgspec.structs.replace(base, duration=_FAR_US)):
+        raise WrongUse("; ".join(map(str, errors)))
+    begins_us = fault.begins_us()
+    if begins_us is not None and begins_us < now_us:
+        # Unrounded, because the two times may be a microsecond apart.
+        begins, now = (f"{Decimal(us) / 1_000_000:f} s" for us in (begins_us, now_us))
+        raise WrongUse(f"{fault.kind} begins at {begins}, and it is {now} already")
+
+
+def _table(fields: Mapping[str, Any]) -> dict[str, Any]:
+    stated = {name: value for name, value in fields.items() if value is not None}
+    return {name.removesuffix("_"): _plain(value) for name, value in stated.items()}
+
+
+def _plain(value: Any) -> Any:
+    """Convert a Python value to the types that the TOML parser returns."""
+    if isinstance(value, float):
+        return Decimal(str(value))
+    if isinstance(value, type):  # a user's attack
+        with as_wrong_use():
+            return importable_name(value, "behaviour")
+    if isinstance(value, list | tuple):
+        return [_plain(item) for item in value]
+    if isinstance(value, Mapping):
+        return {name: _plain(item) for name, item in value.items()}
+    return value

@@ -1,0 +1,123 @@
+"""The default scenario of ``cluster(n)``: a small network with short time-outs."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable
+from typing import Final, SupportsIndex
+
+from chainsim.api.loading import Source, for_full_runs, load
+from chainsim.api.values import Settings, importable_name, overrides
+from chainsim.protocols.external import commands
+from chainsim.protocols.external.node import Node
+from chainsim.support.advisories import warn_of_scenario
+from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hooks
+from consensus.protocol import ConsensusProtocol, Environment
+from consensus.types import Quorum
+from scenarios.files.summary import FileSummary
+from scenarios.schema import Scenario
+from scenarios.tables.qbft_spec import usual_spelling
+
+ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
+
+MOST_VALIDATORS: Final = 1000
+
+BASE: Final = """
+schema = 1
+name = "cluster"
+title = "A cluster of the test kit"
+description = "Short time-outs and a narrow window: everything happens within seconds."
+duration = "1h"
+
+[consensus]
+block_max_txs = 4
+block_interval = "10ms"
+checkpoint_interval = 4
+window = 8
+request_timeout = "500ms"
+view_change_timeout = "500ms"
+status_interval = "250ms"
+signatures = "fast"
+
+[network]
+latency = { kind = "uniform", low = "1ms", high = "20ms" }
+
+[disk]
+fsync = "1ms"
+
+[genesis]
+include = "cash"
+"""
+
+
+@explains_unknown_arguments
+def make_scenario(
+    n: int = 4,
+    seed: int | None = None,
+    scenario: Source | None = None,
+    settings: Settings = (),
+    protocol: str | ProtocolFactory | None = None,
+    checks: Iterable[object] = (),
+    quorum: Quorum | None = None,
+) -> Scenario:
+    """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
+    with as_wrong_use():
+        changes = list(overrides(settings))
+        if quorum is not None:
+            changes += overrides({"consensus.quorum": quorum})
+        if isinstance(protocol, type):
+            _warn_of_unused_members(protocol)
+        if protocol is not None:
+            name = json.dumps(protocol_name(protocol), ensure_ascii=False)
+            changes.append(f"consensus.protocol={name}")
+        if isinstance(scenario, Scenario):
+            if changes:
+                raise WrongUse("settings can't change a loaded Scenario: pass them to load()")
+            commands.require_allowed(scenario.consensus.protocol)
+            loaded = scenario
+        else:
+            loaded = load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
+        if scenario is not None and n not in (4, len(loaded.validators)):  # 4 is the default
+            warn_untested(f"n={n!r} is ignored beside a scenario, which has its own validators")
+        if seed not in (None, loaded.seed):
+            warn_untested(f"the seed {seed} is ignored for a loaded Scenario: pass it to load()")
+        loaded = for_full_runs(loaded, _warn)
+        if not checks:
+            return loaded
+        return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
+
+
+def _warn_of_unused_members(variant: type) -> None:
+    """Warn of an unused hook or a lone ``quorum``, with which the replica stays unchanged."""
+    inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
+    for warning in unused_hooks(variant):
+        warn_untested(warning)
+    has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
+    is_of_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
+    if "quorum" in vars(variant) and is_of_shipped and not has_methods:
+        warn_untested(f"nothing reads {variant.__name__}.quorum: write cluster(quorum=...)")
+
+
+def _warn(item: FileSummary | str) -> None:
+    """Raise the loader's warnings as Python warnings."""
+    for text in [item] if isinstance(item, str) else item.run_warnings:
+        warn_of_scenario(text)
+
+
+def _text(n: object) -> str:
+    if not isinstance(n, SupportsIndex):
+        raise WrongUse(f"the first argument is the number of validators: write scenario={n!r}")
+    n = int(n)
+    if not 1 <= n <= MOST_VALIDATORS:
+        raise WrongUse(f"n goes from 1 to {MOST_VALIDATORS}, got {n}")
+    return BASE + "".join(f'\n[[validators]]\nid = "r{index}"\n' for index in range(n))
+
+
+def protocol_name(protocol: str | ProtocolFactory) -> str:
+    """Return a protocol's name for scenario files. Raises ``WrongUse`` if a factory has none."""
+    if isinstance(protocol, str):
+        return usual_spelling(protocol)
+    with as_wrong_use():
+        return importable_name(protocol, "protocol")

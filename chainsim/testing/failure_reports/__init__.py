@@ -1,0 +1,1 @@
+"""Words the failure of a test, and saves its run for a replay."""

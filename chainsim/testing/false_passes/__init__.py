@@ -1,0 +1,1 @@
+"""Warns a test that would pass without having tested what it seems to test."""

@@ -1,0 +1,93 @@
+"""Follows the clusters that the running test uses, so that each is judged when the test ends."""
+
+# ruff: noqa: SLF001 - tests do not call these methods of a cluster
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Final, Protocol
+from weakref import ReferenceType, ref
+
+from chainsim.support.advisories import Untested, advise_at
+from chainsim.testing.failure_reports.kept_runs import Savable
+from chainsim.testing.false_passes.oversights import Oversight
+
+MAX_KEPT: Final = 16
+"""A test may make thousands of clusters in a loop. Only this many are kept alive to be judged at
+its end; one that was used earlier is judged when it leaves them."""
+
+
+class Used(Savable, Protocol):
+    """The members of ``Cluster`` that the end of a test needs."""
+
+    def _overlooked(self) -> list[Oversight]: ...
+
+
+class _Test:
+    def __init__(self, name: str) -> None:
+        self.name: Final = name
+        self.last: Used | None = None
+        self.kept: Final[list[Used]] = []
+        """The latest clusters that are to be judged, in the order of their last use."""
+        self.released: Final[dict[ReferenceType[Used], list[Oversight]]] = {}
+        """The oversights of the earlier clusters, as they stood when these were last used."""
+
+
+_test: _Test | None = None
+if "PYTEST_CURRENT_TEST" in os.environ and "chainsim.pytest_plugin" in sys.modules:
+    _test = _Test("")  # the test itself imports the kit, so the plugin could not announce it
+
+
+def begin(test: str) -> None:
+    """Follow ``test`` from now on, or no test if it is empty."""
+    global _test  # noqa: PLW0603 - a process runs one test at a time
+    if not test:
+        _test = None
+    elif _test is None or _test.name not in (test, ""):
+        _test = _Test(test)
+
+
+def note(cluster: Used) -> None:
+    """Note that the running test, if there is one, uses ``cluster``."""
+    if _test is None or _test.last is cluster:
+        return
+    forget(cluster)
+    _test.last = cluster
+    if _is_drawn_example():  # drawn faults often do nothing
+        return
+    _test.kept.append(cluster)
+    if len(_test.kept) > MAX_KEPT:
+        oldest = _test.kept.pop(0)
+        if oversights := oldest._overlooked():
+            _test.released[ref(oldest)] = oversights
+
+
+def _is_drawn_example() -> bool:
+    """Whether Hypothesis is running an example, of a function or of a state machine."""
+    is_running = getattr(sys.modules.get("hypothesis"), "currently_in_test_context", None)
+    return is_running is not None and bool(is_running())
+
+
+def forget(cluster: Used) -> None:
+    """Stop following ``cluster``, until it is used again."""
+    if _test is not None:
+        _test.released.pop(ref(cluster), None)
+        if cluster in _test.kept:
+            _test.kept.remove(cluster)
+
+
+def last() -> list[Savable]:
+    """The cluster that the running test used last, as a list of at most one."""
+    return [] if _test is None or _test.last is None else [_test.last]
+
+
+def warn_of_oversights() -> None:
+    """Warn with ``Untested`` of what the running test has overlooked in any of its clusters."""
+    if _test is None:
+        return
+    oversights = [each for earlier in _test.released.values() for each in earlier]
+    for cluster in _test.kept:
+        oversights += cluster._overlooked()
+    for place, text in oversights:
+        advise_at(Untested(text), place.file, place.line)

@@ -1,0 +1,1 @@
+"""The methods of ``Cluster``, in layers: queries, time, faults, and rules for messages."""

@@ -1,0 +1,265 @@
+"""The methods of ``Cluster`` that inject and heal faults."""
+
+from __future__ import annotations
+
+import sys
+from abc import abstractmethod
+from collections.abc import Iterator, Sequence, Set
+from itertools import starmap
+from typing import Any, Final, Self
+
+from msgspec.structs import replace
+
+from chainsim.runs.live_business.recording import ended
+from chainsim.support.advisories import Advice, advise, caller
+from chainsim.support.text.hints import GivesHints
+from chainsim.testing.arguments.faults import (
+    check_fault,
+    counting_from,
+    fields_of_line,
+    flattened,
+    read_fault,
+    read_table,
+    warn_of_ignored_fields,
+)
+from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.false_passes.oversights import Oversight
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.fault_names import kit_name
+from chainsim.testing.operations.time_operations import TimeOperations
+from nodes.byzantine.users import Attack
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.membership import VERB_OF, verb_table
+from scenarios.plan.node_names import NodeNames
+from scenarios.verbs.spec import Verb
+from scenarios.warning.resent_messages import retransmission_note
+
+_VERB: Final = -1
+_NOBODY: Final = -2
+_OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
+
+
+class Injected(GivesHints):
+    """A fault that a test injected. ``with`` heals it after the block, unless that raises."""
+
+    def __init__(self, cluster: FaultOperations, index: int) -> None:
+        self._cluster: Final = cluster
+        self.index: Final = index
+        """The fault's index in the scenario, as in trace records; -1 if it has become a verb,
+        and -2 if its list of nodes was empty."""
+
+    def heal(self) -> None:
+        """End the fault now; does nothing if it has already ended."""
+        self._cluster.heal(self)
+
+    def __enter__(self) -> Self:
+        if self.index != _NOBODY and not self._cluster._can_heal(self.index):  # noqa: SLF001
+            raise WrongUse(f"`with` can't heal this fault: {_OWN_TIMING}")
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if error is None and not self._cluster.has_ended:  # a failed run is saved as it stood
+            self.heal()
+        elif self.index != _NOBODY and _is_cancellation(error):
+            self._cluster._oversights.cancelled[self.index] = caller()  # noqa: SLF001
+
+
+class FaultOperations(TimeOperations):
+    """Adds faults to the running simulation and to its scenario."""
+
+    @abstractmethod
+    def _send_verb(self, verb: Verb) -> None:
+        """Begin a verb now."""
+
+    def fault(self, kind: str, **fields: Any) -> Injected:
+        """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``,
+        or as the text of ``--fault``: ``c.fault("link to=r1 loss=50%")``.
+
+        Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
+        it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
+        ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
+        """
+        if kind not in FAULTS or not fields:
+            fields = fields_of_line(self._recording.whole(), str(kind), fields)
+            kind = fields.pop("kind")
+        if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
+            fields["nodes"] = flattened(fields["nodes"])
+            if not fields["nodes"]:  # as in crash([]), whereas crash() is an error
+                return Injected(self, _NOBODY)
+        if kind in VERB_OF:
+            with as_wrong_use():
+                table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
+                if "admit" in table:  # Protocols are tested with a member that starts behind.
+                    table["at_once"] = True
+                self._send_verb(read_table(Verb, table, kind))
+            return Injected(self, _VERB)
+        at_us = self._stepper.now_us + 1
+        fault = read_fault(self._recording.whole(), kind, fields, at_us)
+        warn_of_ignored_fields(fault, fields)
+        if fault.kind == "restart" and fault.at == 0:  # no process runs yet that it could stop
+            self._boot()
+            fault = replace(fault, at=1)
+        injected = self._inject(fault)
+        if not self.has_ended:
+            self._oversights.injected[injected.index] = caller()
+        return injected
+
+    def schedule(self, *faults: Fault | str) -> None:
+        """Add faults with their own start times, which must not be in the past. Each can be
+        the text of ``--fault``, which begins now unless it has a time."""
+        base, next_us = self._recording.whole(), self._stepper.now_us + 1
+        checked = []
+        for fault in flattened(faults):
+            if isinstance(fault, str):
+                fields = fields_of_line(base, fault, {})
+                checked.append(read_fault(base, fields.pop("kind"), fields, next_us))
+            else:
+                check_fault(base, fault, next_us)
+                checked.append(fault)
+        self._inject(*(fault.meant_for(self._simulation.context.protocol) for fault in checked))
+
+    def isolate(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
+        """Disconnect ``nodes`` from the network."""
+        return self.fault("isolate", nodes=nodes, **fields)
+
+    def partition(self, *groups: list[str] | tuple[str, ...], **fields: Any) -> Injected:
+        """Cut the links between groups; unlisted validators form one more group."""
+        return self.fault("partition", groups=groups, **fields)
+
+    def crash(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
+        """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks.
+
+        ``crash([])`` does nothing. Any other crash counts as tested, even if no time passes after
+        it.
+        """
+        return self.fault("crash", nodes=nodes, **fields)
+
+    def restart(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
+        """Restart ``nodes``: at once if they are down, otherwise after ``downtime``. Unlike
+        ``crash``, this keeps unsynced writes."""
+        return self.fault("restart", nodes=nodes, **fields)
+
+    def change_view(self, *nodes: str | Sequence[str], **fields: Any) -> None:
+        """Tell ``nodes``, by default all validators, to call for their next view. They stay honest,
+        and the others follow once f+1 have called. This doesn't wait for the new view.
+
+        Raises ``WrongUse`` under a protocol that changes no leader on request, such as Raft.
+        """
+        if nodes:
+            fields["nodes"] = nodes
+        elif not fields.keys() & {"node", "nodes"}:
+            fields["node"] = "all"
+        self.fault("change-view", **fields)
+
+    def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
+        """Make a validator Byzantine. The checks judge it until the fault begins, but not at all
+        under an external protocol."""
+        return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
+
+    def heal(self, *injected: Injected | Sequence[Injected]) -> None:
+        """End the given faults, or by default all active ones, including crashes.
+
+        Byzantine faults continue. Triggered and repeated faults keep their own timing.
+        """
+        self._begin_operation("heal")
+        faults = self._recording.faults
+        indices = self._own_indices(flattened(injected)) if injected else range(len(faults))
+        now_us = self._stepper.now_us + 1
+        healed = {index: ended(faults[index], now_us) for index in indices}
+        changes = {index: fault for index, fault in healed.items() if fault is not None}
+        if injected or not changes:
+            for index in indices:
+                if index not in changes and not _is_over(faults[index], now_us):
+                    name = kit_name(faults[index])
+                    warn_untested(f"heal can't end the fault {name}: {_OWN_TIMING}")
+        scheduler = self._simulation.world.faults
+        changes_past = any(starmap(scheduler.changes_targets, changes.items()))
+        in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
+        if not all(in_place):
+            self._stepper.rebuild(changes_past=changes_past)
+        if changes:
+            self._run(now_us)
+
+    def _faults_left_by_cancellation(self) -> Iterator[Oversight]:
+        for index, place in self._oversights.cancelled.items():
+            fault = self._recording.faults[index]
+            if not _is_over(fault, self.now_us):
+                text = (
+                    f"a cancellation ended this `with` block, so the fault {kit_name(fault)} "
+                    "stayed for the rest of the test. Put the cancel scope inside the block, or "
+                    "call heal()"
+                )
+                yield place, text
+
+    def _own_indices(self, injected: Sequence[object]) -> Sequence[int]:
+        indices = []
+        for each in injected:
+            if not isinstance(each, Injected):
+                raise WrongUse(f"heal takes faults, not {each!r}: write f = c.crash(ID); c.heal(f)")
+            if each._cluster is not self:  # noqa: SLF001
+                warn_untested(
+                    "heal ignores a fault of another cluster: call the fault's own heal()"
+                )
+            elif each.index == _VERB:
+                warn_untested("heal can't undo a change of validators or licences")
+            elif each.index != _NOBODY:
+                indices.append(each.index)
+        return indices
+
+    def _can_heal(self, index: int) -> bool:
+        """Whether a fault can be healed once it has begun."""
+        if index == _VERB:
+            return False
+        fault = self._recording.faults[index]
+        return ended(fault, (fault.begins_us() or 0) + 1) is not None
+
+    def _inject(self, *faults: Fault) -> Injected:
+        self._begin_operation("a fault")
+        for fault in faults:
+            if note := retransmission_note(self._recording.base, fault):
+                advise(Advice(note))
+        next_us = self._stepper.now_us + 1
+        known = self._recording.faults
+        is_in_place = all(map(self._simulation.can_add, faults))
+        if is_in_place:
+            faults = tuple(counting_from(fault, next_us) for fault in faults)
+        known.extend(faults)
+        try:
+            self._check_not_attackers(self._recording.senders())
+        except WrongUse:
+            del known[-len(faults) :]
+            raise
+        if is_in_place:
+            self._simulation.world.add_faults(faults)
+            self._simulation.judge_by(self._recording.whole())
+        else:
+            self._stepper.rebuild()
+        if any(fault.begins_us() == next_us for fault in faults):
+            self._run(next_us)
+        return Injected(self, len(known) - 1)
+
+    def _check_not_attackers(self, senders: Set[str]) -> None:
+        """Raise ``WrongUse`` if one of the honest ``senders`` is also an attacking client."""
+        both = sorted(senders & self._recording.attackers())
+        if both:
+            raise WrongUse(
+                f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
+            )
+
+
+def _is_cancellation(error: BaseException | None) -> bool:
+    """Whether an exception is trio's ``Cancelled``, or a nursery's group that contains one."""
+    trio = sys.modules.get("trio")  # a synchronous test doesn't import it
+    if trio is None:
+        return False
+    if isinstance(error, BaseExceptionGroup):
+        return error.subgroup(trio.Cancelled) is not None
+    return isinstance(error, trio.Cancelled)
+
+
+def _is_over(fault: Fault, now_us: int) -> bool:
+    """Whether a fault's own times say that it has ended."""
+    end_us, length_us = fault.at if fault.ENDS_THEN else fault.until, fault.length_us()
+    if fault.at is not None and length_us is not None and fault.every is None:
+        end_us = fault.at + length_us
+    return end_us is not None and end_us <= now_us

@@ -1,0 +1,119 @@
+"""The methods of ``Cluster`` that act on selected messages."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import partial, wraps
+from inspect import iscoroutine, isgenerator
+from typing import Any
+
+from chainsim.simulation.draws import Identity
+from chainsim.simulation.mangling import Chooser
+from chainsim.testing.arguments.durations import Duration, duration_text
+from chainsim.testing.errors import WrongUse
+from chainsim.testing.operations.fault_operations import FaultOperations, Injected
+from chainsim.testing.stepping.messages import MessageRow, message_row
+from consensus.messages import Message
+
+MessageFilter = str | tuple[str, ...] | list[str] | Callable[[MessageRow], object]
+"""One or more types of messages, or a function that says whether a rule applies to a message."""
+
+
+def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
+    """Let ``delay`` be called like ``drop``, although its released signature begins with ``by``."""
+
+    @wraps(delay)
+    def call(self: MessageRules, *arguments: Any, **fields: Any) -> Injected:
+        if "by" in fields:
+            arguments = (fields.pop("by"), *arguments)
+        return delay(self, *arguments, **fields)
+
+    return call
+
+
+class MessageRules(FaultOperations):
+    """Short forms of the fault ``mangle``."""
+
+    def drop(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Drop messages of one or several ``types``. The other filters are ``from_``, ``to``,
+        ``view``, ``sequence``, ``nth`` and ``probability``.
+
+        ``types``, or ``type``, may be a function of a ``MessageRow``, as in
+        ``drop(lambda m: m.sequence > 2)``. It is called once for each message and receiver that
+        pass the other filters. A saved scenario lists its choices up to the test's end, so that
+        list holds only for this seed and these faults. The checks of liveness assume that it may
+        choose any message that passes the other filters, so give those too.
+
+        Ordered links, as under Raft, resend a dropped message.
+        """
+        return self._short_form("drop", types, drop=True, **fields)
+
+    def hold(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Keep messages back until the fault is healed; filters are as in ``drop``.
+
+        They then arrive, unless another hold selects them. On an ordered link, later messages
+        wait behind a held one.
+        """
+        return self._short_form("hold", types, hold=True, **fields)
+
+    @_types_may_come_first
+    def delay(self, by: Duration, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``.
+
+        Write ``delay("commit", by="20ms")`` or ``delay("20ms", "commit")``.
+        """
+        return self._short_form("delay", types, delay=duration_text(by), **fields)
+
+    def mangle(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Drop, delay, hold, duplicate, replay or corrupt messages; filters are as in ``drop``."""
+        if "type" in fields:
+            if types:
+                raise WrongUse("the type is given twice: remove `type=`, or test m.type instead")
+            types = fields.pop("type")
+        if not callable(types) or isinstance(types, type):
+            return self.fault("mangle", type=types, **fields)
+        index = len(self._recording.faults)
+        self._stepper.choosers[index] = self._chooser(index, types)
+        try:
+            return self.fault("mangle", picks=(), **fields)
+        finally:
+            if len(self._recording.faults) == index:  # the fault was refused
+                del self._stepper.choosers[index]
+
+    def _short_form(self, name: str, types: MessageFilter, /, **fields: Any) -> Injected:
+        """Call ``mangle``, and let its errors name the method that the test has called."""
+        try:
+            return self.mangle(types, **fields)
+        except WrongUse as error:
+            error.args = (re.sub(r"\bmangle\b", name, str(error)),)
+            raise
+
+    def _chooser(self, index: int, function: Callable[[MessageRow], object]) -> Chooser:
+        """Let a test's function choose the messages of fault ``index``, and record its choices."""
+        picks = self._recording.picks
+        last_asked = 0
+
+        def ask(number: int, row: MessageRow) -> None:
+            answer = function(row)
+            if isgenerator(answer) or iscoroutine(answer):
+                answer.close()
+                raise WrongUse(
+                    "a generator or coroutine is always true: let the filter return a bool"
+                )
+            self._predicates.warn_if_always_true(function, answer)
+            if answer:
+                picks.setdefault(index, set()).add(number)
+
+        def choose(number: int, now_us: int, identity: Identity, message: Message) -> bool:
+            nonlocal last_asked
+            # Some operations replay the run. The function may have state, so it isn't asked again.
+            if number > last_asked:
+                last_asked = number
+                sender, receiver = (self._simulation.world.hosts[end].id for end in identity[:2])
+                row = message_row(now_us, sender, receiver, message, "sent")
+                if self._predicates.ends_run(partial(ask, number, row)):  # it has raised
+                    self._stepper.stop_after(now_us)
+            return number in picks.get(index, ())
+
+        return choose

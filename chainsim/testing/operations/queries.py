@@ -1,0 +1,341 @@
+"""Read-only queries on a cluster: its trace, message counters and validator states."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple, get_args
+
+from chainsim.results.history.receipts import receipts_of
+from chainsim.runs.build import Simulation
+from chainsim.simulation.host import SimHost
+from chainsim.support.advisories import Inconclusive, advise
+from chainsim.support.text.hints import GivesHints
+from chainsim.testing.arguments.transactions import Labels, Order
+from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.false_passes.counts import counts
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.stepping.messages import MessageRow
+from chainsim.testing.stepping.stepper import Stepper
+from chainsim.testing.stepping.transcript import transcript
+from chainsim.trace.records import Record
+from consensus.protocol import PROTOCOLS
+from consensus.rejections import Rejection
+from consensus.types import quorum_size
+from nodes.block import Block
+from nodes.durable import Found
+from nodes.ledger.execution import Ledger
+from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import E_NONCE
+from nodes.validator import Validator
+from scenarios.errors import did_you_mean
+from scenarios.faults import FAULTS
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.node_names import NodeNames
+
+if TYPE_CHECKING:
+    from chainsim.chain.browse.programme import Programme
+
+Status = tuple[int, bool, int, int]
+"""A validator's view, whether it is active in it, its height and its stable checkpoint."""
+_LOSSES: Final = ("loss", "down", "overflow", "unknown", "coalesced", "disconnected", "reset")
+"""The causes of lost messages, besides faults."""
+
+
+class Standing(NamedTuple):
+    """The views and heights of the running validators, and what follows from them."""
+
+    statuses: dict[str, Status]
+    leader: str
+    quorum: int
+
+    def height(self, node: str) -> int | None:
+        """A validator's last executed height; None while it is down."""
+        if node not in self.statuses:
+            return None
+        _, _, height, _ = self.statuses[node]
+        return height
+
+
+class Readings(GivesHints):
+    """The read-only methods of ``Cluster``; none changes the run."""
+
+    _stepper: Stepper
+    _labels: Labels
+    _lost_pools: set[tuple[str, int]]
+    """Each validator and incarnation whose pool the test asked for while it was down."""
+    _shown: Standing | None = None
+    """If set, the readings show this standing in place of the present one."""
+
+    @property
+    def _simulation(self) -> Simulation:
+        """The current simulation, which each replay replaces."""
+        return self._stepper.simulation
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The validators, including those that have lost their seat. By default they lead in this
+        order; ``consensus.leaders`` changes that."""
+        return tuple(host.id for host in self._simulation.world.validators)
+
+    @property
+    def clients(self) -> tuple[str, ...]:
+        """The parties that can send transactions."""
+        listed = client_parties(self._simulation.scenario)
+        return tuple((listed | self._simulation.clients).values())
+
+    @property
+    def now_us(self) -> int:
+        """The current virtual time in microseconds."""
+        return max(self._stepper.now_us, 0)
+
+    @property
+    def primary(self) -> str:
+        """The leader of the highest active view."""
+        if self._shown is not None:
+            return self._shown.leader
+        return self._simulation.world.primary().id
+
+    leader = primary
+
+    @property
+    def quorum(self) -> int:
+        """The number of votes that a decision needs, in the newest validator set."""
+        if self._shown is not None:
+            return self._shown.quorum
+        world = self._simulation.world
+        committee = world.committee()
+        return quorum_size(committee.n if committee else world.seats, world.fault_bound)
+
+    @property
+    def views(self) -> dict[str, int]:
+        """The current view of each running validator."""
+        return {node: view for node, (view, _, _, _) in self._statuses().items()}
+
+    @property
+    def heights(self) -> dict[str, int]:
+        """The last executed height of each running validator."""
+        return {node: height for node, (_, _, height, _) in self._statuses().items()}
+
+    @property
+    def sent(self) -> Counter[str]:
+        """Messages sent so far, per receiver, by type."""
+        protocol = self._simulation.context.protocol
+        types = () if protocol.opaque else tuple(protocol.types)  # a packet may have any kind
+        return counts(self._simulation.world.messages().sent, types)
+
+    @property
+    def messages(self) -> list[MessageRow]:
+        """The messages so far, one row for each receiver, as ``pandas.DataFrame`` takes them.
+        Copies and skipped idle time have none. Raises ``WrongUse`` without ``messages=True``.
+
+        A row has ``at_us``, ``from_``, ``to``, ``type``, ``view``, ``sequence``, the ``message``
+        itself, and its ``fate``: ``delivered``, ``dropped``, or ``sent`` while it is under way or
+        held.
+        """
+        if not self._simulation.recorder.messages:
+            raise WrongUse("messages are not being kept: create the cluster with messages=True")
+        return self._stepper.history.messages.rows()
+
+    @property
+    def dropped(self) -> Counter[str]:
+        """Messages lost so far, by cause: the kind of a fault, ``loss``, ``down`` …"""
+        return counts(self._simulation.world.messages().dropped_by_cause, (*_LOSSES, *FAULTS))
+
+    @property
+    def rejected(self) -> Counter[Rejection]:
+        """Forgeries rejected so far, per receiver, by reason: ``not-a-member``, ``bad-signature``
+        or ``forged-request``. Raises ``WrongUse`` under a user's protocol."""
+        if self._simulation.scenario.consensus.protocol not in PROTOCOLS:
+            raise WrongUse(f"rejections are counted only under {', '.join(PROTOCOLS)}")
+        return counts(self._simulation.world.rejected, get_args(Rejection))
+
+    @property
+    def final(self) -> tuple[str, ...]:
+        """The labels of the requests that became final at their clients, in that order."""
+        return tuple(self._labels.of_sent(*request) for request in self._stepper.history.final)
+
+    def chain(self, node: str) -> tuple[Block, ...]:
+        """The blocks that a validator executed since its last boot, including replayed ones.
+        Compare blocks by their ``hash``, because their certificates differ."""
+        return self._stepper.history.chain(self._chain_host(node).id)
+
+    def history(self, node: str) -> tuple[str, ...]:
+        """The labels of all requests that a validator's chain executed, in order, even if it has
+        restarted or fetched a state. One that is down still shows what it had executed, though its
+        disk may lack that. Copies of a request, which the ledger skips, are left out."""
+        node = self._id(node)
+        process = self._chain_host(node).node
+        live_tip = process.chain.tip_hash if isinstance(process, Validator) else b""
+        labels = []
+        for block in self._stepper.history.ancestry(node, live_tip=live_tip):
+            for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+                if receipt.code != E_NONCE:
+                    name = (request.operation, request.sender, request.number)
+                    labels.append(self._labels.name(*name))
+        return tuple(labels)
+
+    def waiting(self, node: str) -> tuple[str, ...]:
+        """The labels of the requests in a validator's pool, by client and number, until they
+        are executed. A request that it has seen only in a proposal is not in its pool."""
+        validator = self._validator(node)
+        if validator is None:
+            self._warn_of_lost_pool(self._host(node))
+            return ()
+        requests = validator.mempool.requests()
+        return tuple(self._labels.name(it.operation, it.sender, it.number) for it in requests)
+
+    def _warn_of_lost_pool(self, host: SimHost) -> None:
+        # A predicate asks after every event, so each stop of a validator warns only once.
+        stop = host.id, host.incarnation
+        if stop in self._lost_pools or self._stepper.now_us < 0:  # then no node has started yet
+            return
+        self._lost_pools.add(stop)
+        text = f"{host.id} is down, so waiting() is empty even if nothing was executed"
+        advise(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
+
+    def disk(self, node: str) -> Found:
+        """The records that a node would find if it booted after a power cut now: its vote ``log``
+        and its ``blocks``. If it would find no usable disk, ``forgotten`` gives the reason."""
+        return self._chain_host(node).disk.peek()
+
+    def balance(self, account: str, asset: str = "", *, node: str | None = None) -> int:
+        """An account's or party's free ``asset`` (default: the home currency), in minor units.
+
+        It is read at ``node``, or else at the honest validator with the longest chain. Raises
+        ``WrongUse`` for an account or asset that doesn't exist there.
+        """
+        asset = asset or self._simulation.genesis.currency
+        ledger, later = self._longest(node)
+        if ledger.get(kinds.ACCOUNT, account) is None:
+            names = self._stepper.recording.live.planner.names
+            with as_wrong_use():
+                account = names.balance_account(account, asset, self._stepper.now_us)
+        deltas = []
+        for receipt in receipts_of(later):
+            for posting in receipt.postings:
+                if (posting.account, posting.asset, posting.partition) == (account, asset, "free"):
+                    deltas.append(posting.delta)
+        if not deltas:
+            _check_names(ledger, account, asset)
+        return ledger.balance(account, asset) + sum(deltas)
+
+    def programme(self, *, node: str | None = None) -> Programme:
+        """The use of the cap, the tokens and the licences, read at the same node as ``balance``."""
+        from chainsim.chain.browse.programme import programme_of
+        from chainsim.chain.browse.programme_screen import programme_screen
+        from chainsim.chain.state import LedgerState
+        from chainsim.results.figures.money.holder_limits import history_of
+        from chainsim.results.figures.money.shortfalls import statements_in
+
+        simulation = self._simulation
+        ledger, later = self._longest(node)
+        if later:  # they are executed on a copy, because reading must not change the run
+            verifier, running = simulation.keys.scheme.verifier(), ledger
+            ledger = Ledger(simulation.genesis, None, verifier, simulation.context.protocol)
+            ledger.install(running.height, 0, *running.trees)
+            for block in later:
+                # A block's time is at least its parent's, so it can stand in for that.
+                ledger.execute_block(block.header.height, block.header.time_us, block.batch)
+        nodes = sorted(simulation.context.honest) if node is None else [self._id(node)]
+        chain = max(map(self._stepper.history.ancestry, nodes), key=len)
+        state = LedgerState.of(ledger)
+        programme = programme_of(state, (), lambda _: history_of(chain), statements_in(chain))
+        programme.draw_with(lambda _, limit: programme_screen(programme, limit))
+        return programme
+
+    def _longest(self, node: str | None) -> tuple[Ledger, list[Block]]:
+        """The ledger of ``node`` or the longest honest one, and the blocks that follow it."""
+        nodes = sorted(self._simulation.context.honest) if node is None else [self._id(node)]
+        if not nodes:
+            raise WrongUse("no validator is honest: choose a ledger with node=")
+        longest = max(nodes, key=lambda id_: self._ledger(id_).height)
+        ledger = self._ledger(longest)
+        self._stepper.ledgers_read.add(longest)
+        # A validator that is down may have executed more blocks than those that run.
+        later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
+        return ledger, later
+
+    def code(self, what: str | Order) -> str:
+        """The receipt code of an order, or of the first request with the label ``what``; empty
+        until it is executed."""
+        if isinstance(what, Order):
+            name = (what.transaction.encode(), what.client, self._labels.number(what))
+            return self._stepper.history.codes.get(name, "")
+        for (operation, party, number), code in self._stepper.history.codes.items():
+            if self._labels.name(operation, party, number) == what:
+                return code
+        labels = [label for label, _ in self._labels.sent.values()]
+        if what not in labels and str(what).rpartition("#")[0] not in self.clients:
+            warn_untested(f'nothing was submitted as "{what}"{did_you_mean(str(what), labels)}')
+        return ""
+
+    @property
+    def digest(self) -> str:
+        """The hash of the run's main trace events so far; equal runs have equal digests."""
+        return self._simulation.recorder.digest()
+
+    @property
+    def records(self) -> tuple[Record, ...]:
+        """The trace records so far; includes each message if ``messages=True``."""
+        return tuple(self._stepper.history.records)
+
+    def transcript(self) -> str:
+        """The trace so far as text; includes each message if ``messages=True``."""
+        return transcript(self._stepper.history.records)
+
+    def _id(self, node: str) -> str:
+        """The id of the node that a name stands for now; an unknown name stays."""
+        if node in self._simulation.world.network.hosts:
+            return node
+        return NodeNames.of(self._simulation.scenario).selector(str(node), self.primary)
+
+    def _host(self, node: str) -> SimHost:
+        host = self._simulation.world.network.hosts.get(self._id(node))
+        if host is None:
+            raise WrongUse(f'unknown node "{node}"{did_you_mean(node, self.nodes)}')
+        return host
+
+    def _chain_host(self, node: str) -> SimHost:
+        host = self._host(node)
+        if host.kind == "client":
+            warn_untested(f"{node} is a client, and has no chain: name one of c.nodes")
+        return host
+
+    def _validator(self, node: str) -> Validator | None:
+        """A validator's process; None while it is down. Raises ``WrongUse`` for other names."""
+        if self._id(node) not in self.nodes:
+            raise WrongUse(f'unknown validator "{node}"{did_you_mean(str(node), self.nodes)}')
+        process = self._host(node).node
+        assert process is None or isinstance(process, Validator)
+        return process
+
+    def _ledger(self, node: str) -> Ledger:
+        validator = self._validator(node)
+        return self._opening_ledger if validator is None else validator.ledger
+
+    @cached_property
+    def _opening_ledger(self) -> Ledger:
+        return Ledger(self._simulation.genesis)
+
+    def _standing(self) -> Standing:
+        return Standing(self._statuses(), self.leader, self.quorum)
+
+    def _statuses(self) -> dict[str, Status]:
+        if self._shown is not None:
+            return self._shown.statuses
+        return {host.id: host.node.status() for host in self._running()}  # type: ignore[union-attr]
+
+    def _running(self) -> list[SimHost]:
+        return [host for host in self._simulation.world.validators if host.node is not None]
+
+
+def _check_names(ledger: Ledger, account: str, asset: str) -> None:
+    """Raise ``WrongUse`` for a misspelt name, whose balance would otherwise read as zero."""
+    if ledger.get(kinds.ACCOUNT, account) is None:
+        accounts = [known.id for known in ledger.values(kinds.ACCOUNT)]
+        raise WrongUse(f'unknown account "{account}"{did_you_mean(account, accounts)}')
+    currencies = ledger.genesis.currencies
+    if asset not in currencies and ledger.get(kinds.SERIES, asset) is None:
+        assets = [*currencies, *(series.id for series in ledger.values(kinds.SERIES))]
+        raise WrongUse(f'unknown asset "{asset}"{did_you_mean(asset, assets)}')

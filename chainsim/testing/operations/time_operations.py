@@ -1,0 +1,267 @@
+"""The methods of ``Cluster`` that advance virtual time."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Self
+
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.summary import ExpectationLine
+from chainsim.runs.live_business.recording import Recording
+from chainsim.support.text.quantities import seconds
+from chainsim.testing.arguments.durations import Duration, duration_us
+from chainsim.testing.arguments.events import (
+    EVENTS,
+    OF_CLIENTS,
+    Filters,
+    Watch,
+    warn_if_met_by_few,
+    warn_if_never_reported,
+    warn_of_ignored_filters,
+)
+from chainsim.testing.arguments.predicates import Predicates, require_function
+from chainsim.testing.errors import WrongUse
+from chainsim.testing.failure_reports import black_box
+from chainsim.testing.false_passes import used_clusters
+from chainsim.testing.false_passes.oversights import Oversight, Oversights
+from chainsim.testing.false_passes.truth import guarded_run
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.operations.queries import Readings
+from chainsim.trace.records import MessageMoved, Record
+from scenarios.errors import typing_hint
+from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectMetric
+
+
+class TimeOperations(Readings, ABC):
+    """Runs the simulation for a duration, or until something happens."""
+
+    has_ended: bool
+    cut_short: bool
+    unmet_limits: dict[ExpectMetric, ExpectationLine]
+    failed_invariants: list[str]
+    _recording: Recording
+    _oversights: Oversights
+    _predicates: Predicates
+    _invariants: list[Callable[[Any], object]]
+
+    @property
+    @abstractmethod
+    def scenario(self) -> Scenario:
+        """The scenario that is saved if the test fails."""
+
+    @abstractmethod
+    def reproduces(self) -> bool:
+        """Whether running ``scenario`` gives this run's digest."""
+
+    @abstractmethod
+    def _overlooked(self) -> list[Oversight]:
+        """The warnings that the cluster would get if the test ended now."""
+
+    @abstractmethod
+    def _breaks_invariant(self, now_us: int) -> bool:
+        """Whether a predicate of ``always`` fails."""
+
+    @abstractmethod
+    def _not_reached(self, what: str, within_us: int) -> AssertionError:
+        """The failure of a wait that timed out."""
+
+    def run_for(self, duration: Duration) -> None:
+        """Advance virtual time by ``duration``."""
+        self._run(self.now_us + duration_us(duration))
+
+    def run_until(
+        self,
+        event: str | Callable[[Self], bool],
+        *,
+        node: str | None = None,
+        view: int | None = None,
+        sequence: int | None = None,
+        height: int | None = None,
+        count: int = 1,
+        within: Duration = "60s",
+    ) -> None:
+        """Run to the end of the microsecond in which ``event`` next occurs for the ``count``-th
+        time. ``event`` may be a condition on the cluster, which is evaluated after each event.
+
+        ``height`` is the event's block. So is ``sequence``, except that for ``final`` and
+        ``submitted`` it is the number that the client gave its request.
+
+        Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
+        """
+        self._predicates.refuse_operation()
+        within_us = duration_us(within)
+        filters = Filters(node, view, sequence, height)
+        warn_of_ignored_filters(event, filters, count)
+        if isinstance(event, str):
+            self._run_to_event(event, filters, count, within_us)
+        else:
+            self._run_to_condition(event, within_us)
+
+    def _run_to_event(self, event: str, filters: Filters, count: int, within_us: int) -> None:
+        events = (*EVENTS, *self._simulation.context.protocol.milestones)
+        if event not in events:
+            listed = ", ".join(sorted(set(events)))
+            raise WrongUse(
+                f'unknown event "{event}"{typing_hint(event, events)}\n  events: {listed}'
+            )
+        if filters.node is not None:
+            filters = filters._replace(node=self._host(filters.node).id)
+        watch = Watch(event, filters, count, self._stepper.history.replayed)
+        earlier_records = len(self._stepper.history.records)
+        if self._run_to_record(watch, self.now_us + within_us):
+            warn_if_met_by_few(watch, self.nodes)
+            return
+        warn_if_never_reported(event, self._simulation.context.protocol, self.records)
+        if event == "final" and filters.sequence is not None and filters.height is None:
+            warn_untested(
+                f'for "final", sequence={filters.sequence} is the number that a client gave its '
+                f"request. To wait for a block, write height={filters.sequence}"
+            )
+        error = self._not_reached(f"{watch} wasn't reached", within_us)
+        earlier = [record for record in self.records[:earlier_records] if watch.matches(record)]
+        if earlier:
+            when = seconds(earlier[-1].at_us)
+            error.add_note(f"It last occurred at {when}, before this wait for the next one began.")
+        if event in OF_CLIENTS and filters.node and self._host(filters.node).kind != "client":
+            error.add_note(f'"{event}" occurs at a client. For a validator, wait for "executed".')
+        raise error
+
+    def _run_to_condition(self, condition: Callable[[Self], bool], within_us: int) -> None:
+        require_function(condition)
+        until_us = self.now_us + within_us
+        self._boot()
+        holds = partial(self._predicates.answer, condition, self)
+        if holds():
+            return
+        stepper = self._stepper
+        recorded = self._standing()
+
+        def holds_between_milestones() -> bool:
+            # A process has a new height or view before the trace does, but a test that has waited
+            # for one goes on to read the trace. So these, and all that follows from them, count
+            # only from the next milestone.
+            self._shown = recorded
+            stepper.ledgers_read.clear()
+            try:
+                is_met = self._predicates.ends_run(holds)
+            finally:
+                self._shown = None
+            if not is_met or self._predicates.has_error:
+                return is_met
+            present = self._standing()
+            if present == recorded:
+                return True
+            # A ledger can't show an earlier height, so a condition that read a newer one waits.
+            if any(present.height(node) != recorded.height(node) for node in stepper.ledgers_read):
+                return False
+            return self._predicates.ends_run(holds)
+
+        def holds_at_record(record: Record) -> bool:
+            nonlocal recorded
+            stepper.now_us = max(stepper.now_us, record.at_us)
+            if isinstance(record, MessageMoved):
+                return holds_between_milestones()
+            recorded = self._standing()
+            return self._predicates.ends_run(holds)
+
+        def holds_after_event(now_us: int) -> bool:
+            if stepper.watch is None:  # it has held, and the microsecond is being completed
+                return False
+            stepper.now_us = now_us
+            if holds_between_milestones():
+                stepper.watch = None
+            return stepper.watch is None
+
+        if not (self._run_to_record(holds_at_record, until_us, holds_after_event) or holds()):
+            raise self._not_reached("the condition wasn't reached", within_us)
+
+    def _run_to_record(
+        self, watch: Callable[[Record], bool], until_us: int, *observers: Callable[[int], bool]
+    ) -> bool:
+        """Run until ``watch`` accepts a record. Returns False if none came by ``until_us``."""
+        self._stepper.watch = watch
+        try:
+            self._run(until_us, observers=observers)
+            return self._stepper.watch is None
+        finally:
+            self._stepper.watch = None
+
+    def settle(self, within: Duration = "60s") -> None:
+        """Run until the network has no work left, without waiting for late messages. Raises
+        ``NotReached`` after ``within``, by default 60 s."""
+        world, within_us = self._simulation.world, duration_us(within)
+        until_us = self.now_us + within_us
+        self._run(until_us, stop=world.settled)
+        if not world.settled():
+            raise self._not_reached("the network didn't settle", within_us)
+        if not self._wait_for_disks(until_us):
+            raise self._not_reached("the last block wasn't stored", within_us)
+
+    def _wait_for_disks(self, until_us: int) -> bool:
+        """Run until the executed blocks are durable, because ``history`` has only those. Returns
+        False if that takes longer than ``until_us``."""
+        world, executed, durable = (
+            self._simulation.world,
+            self.heights,
+            self._stepper.history.heights,
+        )
+
+        def are_stored() -> bool:
+            return all(
+                durable.get(host.id, 0) >= executed.get(host.id, 0)
+                for host in self._running()
+                if host.occupied_until_us > world.now_us and not host.paused
+            )
+
+        if not are_stored():
+            self._run(until_us, stop=lambda: are_stored() and world.settled())
+        return are_stored()
+
+    def run(self) -> RunResult:
+        """Run to the scenario's end, as the command line would. No request or fault can follow."""
+        self._run(self._recording.base.duration, stop=self._simulation.may_stop)
+        self.has_ended = True
+        result = self._oversights.result = self._simulation.conclude()
+        self._predicates.raise_error()
+        return guarded_run(result)
+
+    def _begin_operation(self, name: str) -> None:
+        self._predicates.refuse_operation()
+        if self.has_ended:
+            warn_untested(f"{name} does nothing after run(): use run_for or settle until then")
+
+    def _boot(self) -> None:
+        """Start the nodes, unless an operation has done so."""
+        if self._stepper.now_us < 0:
+            self._run(0)
+
+    def _run(
+        self,
+        until_us: int,
+        stop: Callable[[], bool] | None = None,
+        observers: Sequence[Callable[[int], bool]] = (),
+    ) -> None:
+        self._predicates.refuse_operation()
+        self.unmet_limits = {}
+        self._oversights.result = None
+        used_clusters.note(self)
+        black_box.keep(self._recording, until_us)
+        if self._invariants:
+            observers = (self._breaks_invariant, *observers)
+        try:
+            self._stepper.advance(until_us, stop, observers)
+        except BaseException as error:
+            self.cut_short = isinstance(error, TimeoutError) or not isinstance(error, Exception)
+            raise
+        self._predicates.raise_error()
+
+    def _run_to_answer(self, until_us: int) -> None:
+        """Run to ``until_us``, or until a client gets a result or gives a request up."""
+        self._stepper.stops_at_answer = True
+        try:
+            self._run(until_us)
+        finally:
+            self._stepper.stops_at_answer = False

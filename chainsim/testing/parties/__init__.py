@@ -1,0 +1,1 @@
+"""The parties of a cluster, with the interface that a deployed party has."""

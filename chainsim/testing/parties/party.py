@@ -1,0 +1,461 @@
+"""The parties of a cluster, with the interface of ``chainsim.Party`` and the verbs."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
+
+from msgspec.structs import replace
+
+from chainsim.api.party_methods import PARTY_GROUPS
+from chainsim.processes.deployed import orders, outcomes
+from chainsim.processes.deployed.intents import Intent, Result
+from chainsim.results.history.request_log import Ticket
+from chainsim.support.advisories import warn
+from chainsim.support.text.hints import GivesHints, refuse_unknown
+from chainsim.testing.arguments.faults import read_table
+from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.false_passes.truth import guarded
+from chainsim.testing.parties.pending import (
+    Pending,
+    PendingTransaction,
+    PendingVerb,
+    Unsent,
+    readable,
+    verb_result,
+)
+from chainsim.testing.stepping.stepper import Stepper
+from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
+from nodes.ledger.transactions import TRANSFERS, Transaction, decode, type_of
+from nodes.validator import Validator
+from scenarios.verbs.spec import Verb
+from scenarios.workload import Submission
+
+if TYPE_CHECKING:
+    from chainsim.processes.deployed import queries
+    from chainsim.processes.deployed.reading import Balance, FoundBy, Lookup
+    from chainsim.testing.parties.statements import StatementFeed, StatementPage
+
+R = TypeVar("R")
+Transactions = str | os.PathLike[str] | Iterable[Mapping[str, Any]]
+
+READ_US: Final = 10_000
+"""The virtual time that a query takes. If it took none, a polling loop would stop the clock."""
+
+
+class Controls(NamedTuple):
+    """The operations of a ``Cluster`` that its parties need, and that tests don't see."""
+
+    stepper: Stepper
+    send: Callable[[str, Transaction, tuple[str, ...], str], Ticket]
+    send_verb: Callable[[Verb], None]
+    entry_node: Callable[[str | None], str]
+    run_to_answer: Callable[[int], None]
+    run_for: Callable[[int], None]
+    not_reached: Callable[[str, int], Exception]
+
+
+class PartySession:
+    """Sends a party's transactions, and answers its queries, without waiting."""
+
+    def __init__(self, cluster: Controls, party: str) -> None:
+        self.cluster: Final = cluster
+        self.party: Final = party
+        self._stepper: Final = cluster.stepper
+        self._genesis: Final = self._stepper.simulation.genesis
+        self.last: Sequence[Pending] = ()
+        """The requests of the party's last call."""
+
+    def verb(self, via: str | None, **fields: object) -> Pending:
+        fields["via"] = self.cluster.entry_node(via) or None
+        self._check_reference(fields.get("reference"))
+        with as_wrong_use():
+            self.cluster.send_verb(read_table(Verb, fields, ""))
+        self.last = [PendingVerb(self._stepper)]
+        return self.last[0]
+
+    def submit(
+        self,
+        type_name: str,
+        body: object,
+        reference: str | None,
+        cosigners: Iterable[str],
+        via: str | None,
+    ) -> Pending:
+        with as_wrong_use():
+            order = orders.order_of(self._chain(), type_name, body, reference)
+        self.last = [self._send(order, tuple(cosigners), self.cluster.entry_node(via))]
+        return self.last[0]
+
+    def submit_all(
+        self, transactions: Transactions, cosigners: Iterable[str], via: str | None
+    ) -> tuple[Sequence[Pending], Iterator[Sequence[Pending]]]:
+        """Return the requests of a batch, and an iterator that sends the next group of them each
+        time that it is advanced. The caller waits for each group before it asks for the next."""
+        node = self.cluster.entry_node(via)
+        with as_wrong_use():
+            if isinstance(transactions, str | os.PathLike):
+                batch = orders.read_orders(self._chain(), Path(transactions))
+            else:
+                items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
+                batch = orders.orders_of(self._chain(), items)
+        for order in batch:
+            self._check_reference(order.reference)
+        requests: list[Pending] = [Unsent(self._stepper, _signed(order)) for order in batch]
+        self.last = requests
+        return requests, self._send_in_groups(batch, requests, tuple(cosigners), node)
+
+    def _send_in_groups(
+        self,
+        batch: Sequence[orders.Order],
+        requests: list[Pending],
+        signers: tuple[str, ...],
+        via: str,
+    ) -> Iterator[Sequence[Pending]]:
+        start = 0
+        for index, order in enumerate(batch):
+            # As on real nodes, only transfers overlap: anything else may need the lines above it.
+            if index and not (_is_transfer(batch[index - 1]) and _is_transfer(order)):
+                yield requests[start:index]
+                start = index
+            requests[index] = self._send(order, signers, via)
+        yield requests[start:]
+
+    def _chain(self) -> orders.ChainNow:
+        return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
+
+    def _send(self, order: orders.Order, cosigners: tuple[str, ...], via: str) -> Pending:
+        self._check_reference(order.reference)
+        self._check_registered()
+        for warning in order.warnings:
+            warn(warning)
+        signed = _signed(order)
+        transaction = decode(signed)
+        assert transaction is not None
+        ticket = self.cluster.send(self.party, transaction, cosigners, via)
+        text = f"{transaction.type} of {self.party}"
+        return PendingTransaction(self._stepper, text, ticket, signed, order.relative)
+
+    def _check_registered(self) -> None:
+        """Validators don't answer a stranger, which would look like a stall of the network."""
+        if self.party in self._genesis.roles:
+            return
+        validator = self._stepper.most_advanced()
+        if validator and validator.ledger.get(PARTY, self.party) is None:
+            raise WrongUse(f"{self.party} is not registered; wait until its onboarding succeeds")
+
+    def _check_reference(self, reference: object) -> None:
+        if reference and not self._genesis.rules.envelope_fields:
+            raise WrongUse("a reference needs genesis.rules_version = 2 or later")
+
+    def balance(self, account: str | None) -> Balance:
+        from chainsim.processes.deployed.reading import Balance
+
+        names, now_us = self._stepper.recording.live.planner.names, self._stepper.now_us
+        with as_wrong_use():
+            if account is None:
+                names.at_us = now_us
+                account = names.account(self.party, self._genesis.currency, "").id
+            account = names.balance_account(account, self._genesis.currency, now_us)
+        answer = self._ask("balance", account)
+        if answer.holdings is None:
+            raise WrongUse(
+                f"there is no account {account} that {self.party} may read: "
+                f"name one that it owns or keeps for a client, like {self.party}/cash"
+            )
+        series = [known.id for known in self._validator().ledger.values(SERIES)]
+        assets = (*self._genesis.currencies, *series)
+        return Balance(account, answer.height, answer.holdings, assets)
+
+    def receipt(self, key: str | int) -> Lookup:
+        from chainsim.processes.deployed import queries
+        from chainsim.processes.deployed.reading import Lookup
+
+        subject = key if isinstance(key, str) else queries.only_as_number(key)
+        answer, history = self._ask("receipt", subject), self._stepper.history
+        verb = self._stepper.recording.referenced(self.party, subject)
+        if verb and not verb.verb.is_payment:
+            # One transaction has the reference, but only the outcome says what the verb did.
+            if verb.outcome is None:
+                return Lookup(answer.height, None)
+            return Lookup(
+                answer.height, guarded(verb_result(self._stepper, verb)), found_by="reference"
+            )
+        first = answer.receipt
+        if first is None or (isinstance(key, str) and not first.content):
+            return Lookup(answer.height, None)
+        result = replace(outcomes.result_from(first), reference=str(key) if first.content else "")
+        if transaction := history.transaction(self.party, first.number):
+            sent = Submission(0, self.party, transaction.type, transaction.encode())
+            result = readable(self._stepper, outcomes.named(result, transaction), sent)
+        queued = history.payments.get((self.party, first.number), "")
+        payment = self._validator().ledger.get(PAYMENT, queued)
+        state = queries.PaymentState(payment.id, payment.status) if payment else None
+        found_by: FoundBy = "reference" if first.content else "number"
+        return Lookup(answer.height, guarded(result), payment=state, found_by=found_by)
+
+    def statement(self, after: str | None, account: str | None) -> StatementPage:
+        self._validator()  # like any query, it needs a running validator
+        if account is not None:
+            account = self.balance(account).account  # refuses one that the party may not read
+        return self._feed.page(self.party, account, after)
+
+    @cached_property
+    def _feed(self) -> StatementFeed:
+        from chainsim.testing.parties.statements import StatementFeed
+
+        return StatementFeed(self._stepper)
+
+    def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
+        from chainsim.processes.deployed import queries
+
+        question = queries.Question(kind, subject, nonce=b"")
+        answer = queries.answer_of(self._validator(), self.party, question)
+        assert answer is not None, "a validator can read its latest state"
+        return answer
+
+    def _validator(self) -> Validator:
+        validator = self._stepper.most_advanced()
+        if validator is None:
+            raise TimeoutError("The query got no answer: no honest validator is running")
+        return validator
+
+
+def _signed(order: orders.Order) -> bytes:
+    return outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
+
+
+def _is_transfer(order: orders.Order) -> bool:
+    return type_of(order.operation) in TRANSFERS
+
+
+class Business(GivesHints, Generic[R]):
+    """The calls that send something. ``to`` names a party or an account, and amounts are written
+    as in scenario files. Wrong input raises ``WrongUse`` before anything is sent. ``via`` is the
+    only entry node of all transactions of a call, whichever party sends them."""
+
+    def __init__(self, session: PartySession, timeout_us: int | None = None) -> None:
+        self._session: Final = session
+        self._timeout_us: Final = timeout_us
+        self.id: Final = session.party
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> object:
+            return refuse_unknown(self, name, PARTY_GROUPS)
+
+    def _call(self, send: Callable[[], Pending]) -> R:
+        raise NotImplementedError
+
+    def _verb(self, via: str | None, **fields: object) -> R:
+        return self._call(partial(self._session.verb, via, **fields))
+
+    @property
+    def send(self) -> Sender:
+        """The same calls without waiting: ``sent = bob.send.pay(…)``, and later ``sent.result`` or
+        ``bob.wait(sent)``."""
+        return Sender(self._session)
+
+    def submit(
+        self,
+        type_name: str,
+        body: Mapping[str, Any] | str = "",
+        *,
+        reference: str | None = None,
+        cosigners: Iterable[str] = (),
+        via: str | None = None,
+    ) -> R:
+        """Sends any transaction. ``cosigners`` are the ids of parties."""
+        return self._call(partial(self._session.submit, type_name, body, reference, cosigners, via))
+
+    def pay(
+        self,
+        amount: str,
+        *,
+        to: str,
+        reference: str | None = None,
+        travel_data: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Transfers any asset. A repetition with the same ``reference`` has the first result.
+        The hash of ``travel_data``, the payer's and payee's details, meets the travel rule."""
+        return self._verb(
+            via, pay=amount, from_=self.id, to=to, reference=reference, travel_data=travel_data
+        )
+
+    def issue(
+        self,
+        amount: str,
+        *,
+        to: str,
+        price: float | None = None,
+        rate: str | None = None,
+        reference: str | None = None,
+        pay_from: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Creates cash, a commodity, or debt at a ``price`` per 100 or a ``rate`` like ``"5%"``.
+        The ``price`` of a commodity only values it for the programme cap. ``pay_from`` is the
+        buyer's account that pays for debt."""
+        terms = {"price": price, "rate": rate, "reference": reference, "pay_from": pay_from}
+        return self._verb(via, issue=amount, by=self.id, to=to, **terms)
+
+    def sell(
+        self,
+        amount: str,
+        *,
+        to: str,
+        for_: str | None = None,
+        reference: str | None = None,
+        pay_from: str | None = None,
+        proceeds_to: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Delivers an asset against the cash ``for_``, by default at its series' price. The cash
+        goes from the buyer's account ``pay_from`` to this party's account ``proceeds_to``."""
+        cash = {"for_": for_, "pay_from": pay_from, "proceeds_to": proceeds_to}
+        return self._verb(via, sell=amount, from_=self.id, to=to, reference=reference, **cash)
+
+    def redeem(self, amount: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Withdraws a commodity or cash from the ledger."""
+        return self._verb(via, redeem=amount, from_=self.id, reference=reference)
+
+    def attest(self, amount: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Reports the stock of a commodity that this vault holds now, even if it is too small."""
+        return self._verb(via, attest=amount, by=self.id, reference=reference)
+
+    def freeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Freezes a party or an account."""
+        return self._verb(via, freeze=target, by=self.id, reference=reference)
+
+    def unfreeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Lifts a ``freeze``."""
+        return self._verb(via, unfreeze=target, by=self.id, reference=reference)
+
+    def restrict(
+        self,
+        series: str,
+        *,
+        max_abroad: str | None = None,
+        max_share: str | None = None,
+        max_investors: int | str | None = None,
+        hold_days: int | str | None = None,
+        reference: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Changes the limits on a series' holders, as in ``max_abroad="20%"``. ``"none"`` lifts a
+        limit, and one that is left out stays. Under older rules, the validators first upgrade."""
+        shares = {"max_abroad": max_abroad, "max_share": max_share}
+        counts = {"max_investors": max_investors, "hold_days": hold_days}
+        return self._verb(via, restrict=series, by=self.id, reference=reference, **shares, **counts)
+
+    def halt(self, series: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Stops the trading in a series. A second authority co-signs."""
+        return self._verb(via, halt=series, by=self.id, reference=reference)
+
+    def resume(self, series: str, *, reference: str | None = None, via: str | None = None) -> R:
+        """Lifts a ``halt``."""
+        return self._verb(via, resume=series, by=self.id, reference=reference)
+
+    def onboard(
+        self,
+        party: str,
+        *,
+        as_: str | None = None,
+        country: str | None = None,
+        city: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Registers an investor as this party's client, or a bank, exchange or registrar."""
+        return self._verb(via, onboard=party, by=self.id, as_=as_, country=country, city=city)
+
+    def license(self, exchange: str, *, as_: str | None = None, via: str | None = None) -> R:
+        """Grants a full licence, or only a ``"noc"``. It also lifts a ``suspend``."""
+        return self._verb(via, license=exchange, by=self.id, as_=as_)
+
+    def suspend(self, exchange: str, *, via: str | None = None) -> R:
+        """Suspends a licence, which also stops the exchange's clients."""
+        return self._verb(via, suspend=exchange, by=self.id)
+
+    def revoke(self, exchange: str, *, via: str | None = None) -> R:
+        """Ends a licence for good. The result's ``detail`` says whether the seat goes too."""
+        return self._verb(via, revoke=exchange, by=self.id)
+
+    def move(self, subject: str, *, by: str | None = None, via: str | None = None) -> R:
+        """Takes over an investor, or all customers of a firm, with all that they have free."""
+        return self._verb(via, move=subject, to=self.id, by=by)
+
+    def admit(self, node: str, *, city: str | None = None, via: str | None = None) -> R:
+        """Proposes a new validator, and is done when that has caught up and can vote."""
+        return self._verb(via, admit=node, by=self.id, city=city)
+
+    def expel(self, node: str, *, via: str | None = None) -> R:
+        """Proposes to remove a validator, and is done when that has no vote."""
+        return self._verb(via, expel=node, by=self.id)
+
+
+class Sender(Business[Pending]):
+    """Sends without waiting. Calling it is short for ``submit``."""
+
+    def _call(self, send: Callable[[], Pending]) -> Pending:
+        return send()
+
+    def __call__(self, *arguments: Any, **options: Any) -> Pending:
+        return self.submit(*arguments, **options)
+
+
+class SimulatedParty(Business[Result]):
+    """Each call runs the cluster until it is done. After a time-out, ``code`` is None."""
+
+    def _call(self, send: Callable[[], Pending]) -> Result:
+        return self.wait(send())[0]
+
+    def submit_all(
+        self, transactions: Transactions, *, cosigners: Iterable[str] = (), via: str | None = None
+    ) -> list[Result]:
+        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Only
+        transfers overlap. After a time-out, the remaining lines are not sent."""
+        requests, groups = self._session.submit_all(transactions, cosigners, via)
+        for group in groups:
+            self.wait(*group)
+            if not all(pending.done for pending in group):
+                break
+        return [pending.result for pending in requests]
+
+    def wait(self, *sent: Pending) -> list[Result]:
+        """Waits for the results of ``sent``, or else for those of the party's last call."""
+        assert self._timeout_us is not None
+        cluster, awaited = self._session.cluster, sent or self._session.last
+        for pending in awaited:
+            end_us = max(cluster.stepper.now_us, pending.due_us) + self._timeout_us
+            while not pending.done and cluster.stepper.now_us < end_us:
+                cluster.run_to_answer(end_us)
+            if not pending.done:
+                break
+        return [pending.result for pending in awaited]
+
+    def balance(self, account: str | None = None) -> Balance:
+        """The holdings of an account, or of a party's cash account; by default, of its own."""
+        self._session.cluster.run_for(READ_US)
+        return self._session.balance(account)
+
+    def receipt(self, key: str | int) -> Lookup:
+        """The party's own receipt, by reference (a string) or request number (an integer). The
+        receipt of a verb is its outcome."""
+        self._session.cluster.run_for(READ_US)
+        return self._session.receipt(key)
+
+    def statement(self, after: str | None = None, *, account: str | None = None) -> StatementPage:
+        """The statement's lines since the cursor ``after``, and the next cursor; by default of all
+        accounts that the party owns. A custodian may name a client's ``account``. Real nodes lack
+        this call.
+
+        A cursor is a string; begin with None. Store it together with your bookings, and a restarted
+        service books each line once. The cursor of another party, account or branch of a fork
+        raises ``WrongUse``.
+        """
+        self._session.cluster.run_for(READ_US)
+        return self._session.statement(after, account)

@@ -1,0 +1,207 @@
+"""A request of a simulated party, and its result in the form that a deployed party reports."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.results import Outcome, outcome_of
+from chainsim.processes.deployed import outcomes
+from chainsim.processes.deployed.intents import Intent, Result, is_conflict
+from chainsim.results.history.request_log import Ticket
+from chainsim.runs.live_business.live_verbs import SentVerb
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.hints import GivesHints
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.verbs import remark, shortfall, stop_reason
+from chainsim.testing.false_passes.truth import guarded
+from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.stepping.stepper import Stepper
+from chainsim.trace import records
+from nodes.ledger.store.kinds import REFERENCE
+from nodes.ledger.transactions import decode
+from nodes.ledger.values.receipts import Receipt
+from scenarios.values.client_ids import party_of
+from scenarios.verbs.spec import CATCH_UP_US
+from scenarios.workload import Submission
+
+
+def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
+    """A result whose detail has real amounts, and the scenario's own parties and roles."""
+    if result.ok or not result.code or not result.detail:
+        return result
+    added = (step for verb in stepper.recording.sent for step in verb.submissions)
+    refusals = Refusals(stepper.simulation.scenario, (*stepper.simulation.plan, *added))
+    return replace(result, detail=refusals.readable(result.detail, sent))
+
+
+class Pending(GivesHints):
+    """A transaction or a verb that was sent. It stays valid when the run is executed again."""
+
+    def __init__(self, stepper: Stepper, text: str, due_us: int) -> None:
+        self._stepper: Final = stepper
+        self._text: Final = text
+        self.due_us: Final = due_us
+        """The earliest time at which its last transaction is sent."""
+
+    def __str__(self) -> str:
+        return self._text
+
+    def __bool__(self) -> bool:
+        if not self._so_far().ok:
+            warn_untested(f"{self} has not succeeded, but is true: write `.result.ok` or `.done`")
+        return True
+
+    @property
+    def done(self) -> bool:
+        """Whether the client has the result, or has given up."""
+        raise NotImplementedError
+
+    @property
+    def result(self) -> Result:
+        """The result so far; its ``code`` is None until it is final."""
+        return guarded(self._so_far())
+
+    def _so_far(self) -> Result:
+        raise NotImplementedError
+
+
+def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
+    transaction = decode(operation)
+    assert transaction is not None
+    chain, reference = stepper.simulation.genesis.hash.hex(), transaction.reference or ""
+    return Intent(0, chain, operation, reference, on_ledger=True, relative=relative)
+
+
+def _result(stepper: Stepper, intent: Intent, answer: records.Final | Result) -> Result:
+    result = answer if isinstance(answer, Result) else _final(stepper, intent, answer)
+    return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
+
+
+def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
+    outcome = outcome_of(final.result)
+    if outcome is None:  # only Byzantine validators send such a reply
+        return Result(number=final.number, detail="the reply is unreadable")
+    result = outcomes.final_result(intent, final.number, outcome)
+    if is_conflict(result) and (validator := stepper.most_advanced()):
+        party = stepper.simulation.clients[final.node]
+        if first := validator.ledger.get(REFERENCE, party, intent.reference):
+            earlier = stepper.history.transaction(party, first.number)
+            result = outcomes.looked_up(intent, result, first, earlier)
+    return replace(result, latency_us=final.latency_us)
+
+
+class PendingTransaction(Pending):
+    """One transaction. Its ticket identifies it, because equal payments have equal bytes."""
+
+    def __init__(
+        self,
+        stepper: Stepper,
+        text: str,
+        ticket: Ticket,
+        operation: bytes,
+        relative: tuple[str, ...],
+    ) -> None:
+        super().__init__(stepper, text, stepper.now_us)
+        self._ticket: Final = ticket
+        self._sent: Final = _intent(stepper, operation, relative)
+
+    @property
+    def done(self) -> bool:
+        return self._answer() is not None or bool(self._stepper.request(self._ticket).reason)
+
+    def _so_far(self) -> Result:
+        row = self._stepper.request(self._ticket)
+        unanswered = Result(number=row.number or None, detail=row.reason)
+        result = _result(self._stepper, self._sent, self._answer() or unanswered)
+        sent = Submission(0, party_of(row.client), result.type, self._sent.operation)
+        return readable(self._stepper, result, sent)
+
+    def _answer(self) -> records.Final | None:
+        row = self._stepper.request(self._ticket)
+        return self._stepper.history.answers.get((row.client, row.number))
+
+
+class Unsent(Pending):
+    """A line of a batch that was not sent, because a line above it got no result in time."""
+
+    def __init__(self, stepper: Stepper, operation: bytes) -> None:
+        super().__init__(stepper, "a transaction that was not sent", stepper.now_us)
+        self._operation: Final = operation
+
+    @property
+    def done(self) -> bool:
+        return True
+
+    def _so_far(self) -> Result:
+        return _result(self._stepper, _intent(self._stepper, self._operation), Result())
+
+
+class PendingVerb(Pending):
+    """The verb that was added last. Its result is that of the transaction that decided it."""
+
+    def __init__(self, stepper: Stepper) -> None:
+        recording = stepper.recording
+        sent = recording.sent[-1]
+        due_us = sent.submissions[-1].at_us
+        if sent.verb.spec.admit:  # A time-out must not hide that the node has failed to catch up.
+            due_us += 2 * CATCH_UP_US  # before the vote, and after it
+        super().__init__(stepper, str(recording.verbs[-1]), due_us)
+        self._index: Final = len(recording.verbs) - 1
+        self._ticket: Ticket | None = None
+        if len(sent.submissions) == 1 and sent.run and sent.run.steps[0].state == "sent":
+            self._ticket = stepper.last_ticket(sent.submissions[0].party)
+
+    @property
+    def done(self) -> bool:
+        return self._stepper.recording.sent[self._index].outcome is not None
+
+    def _so_far(self) -> Result:
+        sent = self._stepper.recording.sent[self._index]
+        if sent.outcome is not None:
+            return verb_result(self._stepper, sent)
+        number = self._stepper.request(self._ticket).number if self._ticket else None
+        intent = _intent(self._stepper, sent.original.submissions[-1].operation)
+        result = _result(self._stepper, intent, Result(number=number or None))
+        return replace(result, reference=sent.verb.spec.reference or "")
+
+
+def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
+    """The result of a verb that has an outcome."""
+    original = sent.original
+    outcome, run = original.outcome, original.run
+    assert outcome is not None
+    assert run is not None
+    step, units = run.steps[outcome.position], scenario_units(stepper.simulation.scenario)
+    intent = _intent(stepper, step.operation or step.plan.operation)
+    if (run.stop or run.seat) and not outcome.ok:
+        reason = stop_reason(outcome, run.verb, step.plan)
+        result = Result(code=outcome.code, detail=reason)
+        if not run.verb.first:
+            result = _result(stepper, intent, result)
+    elif outcome.position in run.skipped:  # The verb had nothing to send.
+        result = _result(stepper, intent, Result(code=outcome.code))
+    elif isinstance(step.answer, records.Refused):
+        lost = Result(number=step.answer.number or None, detail=step.answer.reason)
+        result = _result(stepper, intent, lost)
+    else:
+        result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
+        if result.ok and not outcome.ok:
+            detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
+            result = replace(result, code=outcome.code or None, detail=detail)
+        else:
+            result = readable(stepper, result, step.plan)
+    return replace(
+        result,
+        detail="; ".join(filter(None, (result.detail, remark(outcome, run.verb, units)))),
+        reference=sent.verb.spec.reference or "",
+        repeated=result.repeated or sent is not original,
+    )
+
+
+def _from_block(intent: Intent, receipt: Receipt | None) -> Result:
+    """The result of a step whose success a block has shown before its client got the reply."""
+    assert receipt is not None
+    reply = Outcome(receipt.code, receipt.height, receipt.index, receipt.detail)
+    return outcomes.final_result(intent, receipt.number, reply)

@@ -1,0 +1,1 @@
+"""Generates random scenarios whose correct verdict is known. Start at ``generator``."""

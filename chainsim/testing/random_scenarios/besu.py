@@ -1,0 +1,55 @@
+"""Applies the QBFT preset ``besu`` to a generated scenario."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.runs.assembly.settings import world_settings
+from chainsim.testing.random_scenarios.faults import end_us, spread
+from scenarios.loader import load_text
+from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.values.units import SECOND_US
+
+MAX_MESSAGES: Final = 6_000
+"""About the messages that the blocks of a run may take; there is one in every period."""
+MAX_TIMEOUTS: Final = 12
+"""The most request time-outs in one period."""
+PRESET: Final = """
+schema = 2
+name = "preset"
+duration = "1s"
+validators = 4
+consensus.protocol = "besu"
+"""
+
+
+def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
+    """Apply the preset ``besu``, in half of the cases with a random ``max_build_percent``. The
+    block interval is raised until the run stays within its message budget, no node is saturated,
+    and every machine can execute a transaction per block."""
+    rules, settings = load_text(PRESET).consensus.qbft, scenario.consensus
+    assert rules is not None
+    if stream.chance(500_000):
+        rules = replace(rules, max_build_percent=spread(stream, 50, 500))
+    n, world = len(scenario.validators), world_settings(scenario)
+    stops = (getattr(it, "stop", 0) for it in scenario.workload)
+    run_us = max([SECOND_US, *stops, *map(end_us, scenario.faults)]) + 4 * settings.request_timeout
+    execute_us = max(world.machine(node).cpu.execute for node in world.nodes)
+    interval_us = max(
+        settings.block_interval,
+        run_us * 2 * n**3 // MAX_MESSAGES,
+        settings.status_interval * n // 2,
+        3 * execute_us,
+    )
+    consensus = replace(
+        settings,
+        qbft=rules,
+        block_interval=interval_us,
+        # Requests and STATUS are repeated for as long as a request waits for the period.
+        request_timeout=max(settings.request_timeout, interval_us // MAX_TIMEOUTS),
+        status_interval=max(settings.status_interval, interval_us // n),
+    )
+    return replace(scenario, consensus=consensus, duration=min(scenario.duration, run_us))

@@ -1,0 +1,327 @@
+"""Generates random scenarios for which the correct verdict is known from their faults alone.
+
+Every scenario is safe, because at most f validators are Byzantine. Only crashes, high latency and
+Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum with a
+leader, and the run must be live, or the crashes alone leave no quorum. Faults of clients and
+observers change neither.
+
+Quantities are chosen independently and log-uniformly. Each scenario also gets a random message
+budget, which caps the number of transfers and sets lower limits for the periodic timers.
+"""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.leaders import with_drawn_leaders
+from chainsim.simulation.network.congestion import HEADER_BYTES
+from chainsim.testing.random_scenarios.besu import with_besu
+from chainsim.testing.random_scenarios.faults import FaultDraws, end_us, spread
+from chainsim.testing.random_scenarios.machines import MESSAGE_BITS, with_machines
+from chainsim.testing.random_scenarios.participants import with_participants
+from chainsim.testing.random_scenarios.recovery import with_recovery
+from consensus.protocol import declaration_of
+from consensus.types import quorum_size
+from scenarios import schema
+from scenarios.loader import load_text, resolved_toml
+from scenarios.market.committee import keyless_committee
+from scenarios.places.cities import city_matrix
+from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.tables.qbft_spec import Qbft, usual_spelling
+from scenarios.validation.latencies import largest_round_trip_us
+from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
+from scenarios.workload.transfers import Transfers
+
+PROTOCOLS: Final = ("pbft", "qbft")
+SIZES: Final = (*[4] * 12, 5, 5, 5, 6, 6, 7, 7, 7, 7, 1, 2, 3, 10, 10, 16)
+TRANSPORTS: Final[tuple[Literal["ordered", "tcp"] | None, ...]] = (
+    *[None] * 4,
+    "ordered",
+    "tcp",
+    "tcp",
+    "tcp",
+)
+LONG_FAULT_US: Final = 10 * MINUTE_US
+OVERLOAD_TRANSFERS: Final = 20
+"""A shorter burst doesn't count as overload, whatever its rate."""
+MAX_GOSSIPING: Final = 7
+"""Gossip multiplies the messages by the number of validators."""
+_MATRIX: Final = "pakistan-gulf"
+
+
+def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenario:
+    """Return the validated scenario for ``seed``; it is equal on every machine. Without
+    ``additions`` it has no observer, reconfiguration, market, attack, distant validator, steady
+    load or list of leaders. With ``besu`` it runs under that preset."""
+    stream = Stream(seed, "generator")
+    scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
+    scenario = with_machines(Stream(seed, "generator/machines"), scenario)
+    scenario = with_transport(Stream(seed, "generator/transport"), scenario)
+    if besu:
+        scenario = with_besu(Stream(seed, "generator/besu"), scenario)
+    if additions:
+        scenario = with_recovery(Stream(seed, "generator/recovery"), scenario)
+        listed = with_drawn_leaders(scenario)
+        if not besu and Usage(listed).keeps_leader:
+            scenario = listed
+        scenario = with_participants(Stream(seed, "generator/participants"), scenario)
+    return validated(scenario)
+
+
+def _draw_for_besu(stream: Stream) -> Scenario:
+    """Generate a QBFT scenario that is small enough for gossip, and in which at most f validators
+    are faulty even if restarts make them forget their votes."""
+    while True:
+        scenario = draw_scenario(stream, ("qbft",))
+        forgetful = _having(scenario, Qbft(remember_round=False))
+        if len(scenario.validators) <= MAX_GOSSIPING and Usage(forgetful).safety_margin >= 0:
+            return scenario
+
+
+def _having(scenario: Scenario, rules: Qbft) -> Scenario:
+    consensus = msgspec.structs.replace(scenario.consensus, qbft=rules)
+    return msgspec.structs.replace(scenario, consensus=consensus)
+
+
+def validated(scenario: Scenario) -> Scenario:
+    """Pass a scenario through the loader, as if read from a file. Raises ``ScenarioErrors``."""
+    return load_text(resolved_toml(scenario), scenario.name)
+
+
+def ends_without_quorum(scenario: Scenario) -> bool:
+    """Whether the permanent crashes of a generated scenario leave less than a quorum running."""
+    crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
+    dead = {id_ for crash in crashes for id_ in crash.selectors()}
+    quorum = quorum_size(len(scenario.validators), schema.declared(scenario).fault_bound)
+    return sum(validator.id not in dead for validator in scenario.validators) < quorum
+
+
+def is_overloaded(scenario: Scenario) -> bool:
+    """Whether a burst of transfers arrives faster than the leader's CPU or link can serve it."""
+    return any(
+        _count(burst) >= OVERLOAD_TRANSFERS and burst.rate * _service_us(scenario) > HOUR_US
+        for burst in scenario.workload
+        if isinstance(burst, Transfers)
+    )
+
+
+def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
+    """Generate a scenario from the random ``stream``, without validating it."""
+    protocol = usual_spelling(stream.pick(protocols))
+    budget = spread(stream, 4_000, 64_000)
+    overload = stream.chance(100_000)
+    cluster = _cluster(stream, overload)
+    if declaration_of(protocol).links == "ordered":
+        network = msgspec.structs.replace(cluster.network, duplicate=0, reorder=0)
+        cluster = msgspec.structs.replace(cluster, network=network)
+    bursts = _traffic(stream, cluster, budget, overload)
+    faults = FaultDraws(stream, cluster, protocol, bursts).schedule(LONG_FAULT_US)
+    busy_us = max([SECOND_US, *(burst.stop for burst in bursts), *map(end_us, faults)])
+    scenario = msgspec.structs.replace(
+        cluster,
+        workload=bursts,
+        faults=faults,
+        duration=busy_us + spread(stream, 10 * MILLISECOND_US, 10 * MINUTE_US),
+    )
+    consensus = _consensus(stream, scenario, protocol, budget, busy_us)
+    scenario = msgspec.structs.replace(scenario, consensus=consensus)
+    return _with_qbft_rules(scenario, budget, busy_us) if protocol == "qbft" else scenario
+
+
+def _with_qbft_rules(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
+    """Randomise the QBFT options of half of the scenarios, using a separate random stream."""
+    stream = Stream(scenario.seed, "qbft-rules")
+    if stream.chance(500_000):
+        return scenario
+    n, settings = len(scenario.validators), scenario.consensus
+    early, forgets, strict, adaptive, paced, gossip, empty, capped = (
+        stream.chance(500_000) for _ in range(8)
+    )
+    gossip = gossip and n <= MAX_GOSSIPING
+    usage = Usage(_having(scenario, Qbft(remember_round=False)))
+    # Empty blocks must neither exceed the message budget nor saturate a node.
+    copies = n if gossip else 1
+    run_us = busy_us + 4 * settings.request_timeout
+    empty_us = max(run_us * 8 * n * n * copies // budget, settings.status_interval * copies)
+    # A cap is live only if a round fits into it, and no quorum needs a validator that ran ahead.
+    transfers = sum(_count(it) for it in scenario.workload if isinstance(it, Transfers))
+    round_us = settings.status_interval + scenario.disk.fsync + transfers * _service_us(scenario)
+    cap_us = max(settings.request_timeout, 16 * copies * round_us) * spread(stream, 1, 8)
+    empty_us *= spread(stream, 1, 8) if empty else 1
+    capped = capped and early and not usage.faulty
+    # Under a cap, rounds that lose their messages could fail for ever.
+    sends_once = stream.chance(500_000) and not capped
+    return _having(
+        scenario,
+        Qbft(
+            early_round_change=early,
+            remember_round=not forgets or usage.safety_margin < 0,
+            strict_block_interval=strict,
+            adaptive_timeout=adaptive,
+            flow_control=paced,
+            gossip=gossip,
+            resend=False if sends_once else None,
+            empty_block_interval=empty_us if empty else None,
+            max_round_timeout=cap_us if capped else None,
+        ),
+    )
+
+
+def with_transport(stream: Stream, scenario: Scenario) -> Scenario:
+    """Choose a random transport. TCP's headers double the size of a vote, so the status interval is
+    raised if STATUS messages could otherwise saturate a link."""
+    network = msgspec.structs.replace(scenario.network, transport=stream.pick(TRANSPORTS))
+    consensus = scenario.consensus
+    if network.transport == "tcp":
+        bits = len(scenario.validators) * (MESSAGE_BITS + 8 * HEADER_BYTES)
+        interval_us = max(consensus.status_interval, 4 * bits * SECOND_US // network.bandwidth)
+        consensus = msgspec.structs.replace(consensus, status_interval=interval_us)
+    return msgspec.structs.replace(scenario, network=network, consensus=consensus)
+
+
+def _cluster(stream: Stream, overload: bool) -> Scenario:
+    """Generate nodes, network and hardware; ``overload`` makes the CPU or link slow."""
+    n = stream.pick(SIZES)
+    cities = stream.sample(city_matrix(_MATRIX).cities, stream.between(1, 6))
+    clients = [f"dealer-{index}" for index in range(spread(stream, 2, 24))]
+    scarce = stream.pick(("cpu", "link")) if overload else None
+
+    def rarely(max_ppm: int) -> int:
+        return spread(stream, 100, max_ppm) if stream.chance(250_000) else 0
+
+    return Scenario(
+        name="generated",
+        seed=stream.bits(32),
+        duration=0,
+        validators=tuple(schema.Validator(id=f"v{i}", city=stream.pick(cities)) for i in range(n)),
+        network=schema.Network(
+            latency=_latency(stream),
+            jitter=stream.pick((0, 10_000, 100_000, 500_000)),
+            loss=rarely(200_000),
+            duplicate=rarely(200_000),
+            reorder=rarely(500_000),
+            bandwidth=1000 * spread(stream, 64, 1000 if scarce == "link" else 10**7),
+        ),
+        cpu=schema.Cpu(
+            sign=spread(stream, 5, 5 * MILLISECOND_US),
+            verify=spread(stream, 5, 5 * MILLISECOND_US),
+            execute=spread(
+                stream, 5 * MILLISECOND_US if scarce == "cpu" else 1, 200 * MILLISECOND_US
+            ),
+        ),
+        disk=schema.Disk(
+            fsync=spread(stream, 20, 200 * MILLISECOND_US), rewrite_after=spread(stream, 8, 1024)
+        ),
+        genesis=GenesisSpec(
+            include="none",
+            parties=(
+                PartySpec(id="sbp", role="sbp", city=cities[0]),
+                *(PartySpec(id=id_, role="dealer", city=stream.pick(cities)) for id_ in clients),
+            ),
+            accounts=tuple(
+                AccountSpec(id=f"{id_}/cash", owner=id_, balance=("100000000.00 PKR",))
+                for id_ in clients
+            ),
+        ),
+    )
+
+
+def _latency(stream: Stream) -> str | schema.Latency:
+    if not stream.chance(500_000):
+        return _MATRIX
+    typical = spread(stream, 100, 500 * MILLISECOND_US)
+    models: tuple[schema.Latency, ...] = (
+        schema.ConstantLatency(value=typical),
+        schema.UniformLatency(low=typical // 10, high=2 * typical),
+        schema.NormalLatency(mean=typical, deviation=typical // 4),
+        schema.LognormalLatency(median=typical, p99=5 * typical),
+        schema.ExponentialLatency(mean=typical, floor=typical // 2),
+    )
+    return stream.pick(models)
+
+
+def _traffic(
+    stream: Stream, cluster: Scenario, budget: int, overload: bool
+) -> tuple[Transfers, ...]:
+    """Generate up to three bursts of transfers with idle gaps between them; rarely none."""
+    if not overload and stream.chance(15_000):
+        return ()
+    n = len(cluster.validators)
+    bursts = []
+    now_us = 0
+    for index in range(stream.between(1, 3)):
+        if overload and index == 0:
+            count = spread(stream, OVERLOAD_TRANSFERS, max(30, min(300, budget // (16 * n))))
+            rate = HOUR_US * spread(stream, 12, 300) // (10 * _service_us(cluster))
+        else:
+            count = spread(stream, 1, max(3, min(60, budget // (20 * n * n))))
+            rate = spread(stream, 120, 1000 * 3600)
+        rate -= rate % 10  # stays an integer when time is scaled by ten
+        start = now_us + spread(
+            stream, 10 * MILLISECOND_US, 20 * MINUTE_US if index else 10 * SECOND_US
+        )
+        now_us = start + (count - 1) * HOUR_US // rate + 1
+        bursts.append(Transfers(rate=rate, start=start, stop=now_us))
+    return tuple(bursts)
+
+
+def _consensus(
+    stream: Stream, scenario: Scenario, protocol: str, budget: int, busy_us: int
+) -> schema.Consensus:
+    """Choose random protocol settings, with timers that limit messages to about ``budget``."""
+    n, cpu, network = len(scenario.validators), scenario.cpu, scenario.network
+    bursts = [burst for burst in scenario.workload if isinstance(burst, Transfers)]
+    transfers = sum(map(_count, bursts))
+    block_interval = spread(stream, MILLISECOND_US, 10 * SECOND_US)
+    view_change_timeout = spread(stream, 50 * MILLISECOND_US, MINUTE_US)
+    round_trip_us = largest_round_trip_us(scenario)
+    broadcast_us = cpu.sign + n * (cpu.verify + MESSAGE_BITS * SECOND_US // network.bandwidth)
+    drain_us = block_interval + 3 * round_trip_us + transfers * _service_us(scenario)
+    stuck_us = scenario.duration if ends_without_quorum(scenario) else 0
+
+    # Clients resend each open request to all validators every second request time-out.
+    waiting_us = 0
+    for burst in bursts:
+        ends = [end_us(fault) for fault in scenario.faults if (fault.begins_us() or 0) < burst.stop]
+        waiting_us += _count(burst) * (max(burst.start, stuck_us, *ends) - burst.start + drain_us)
+    request_timeout = max(spread(stream, 50 * MILLISECOND_US, MINUTE_US), waiting_us * n // budget)
+
+    run_us = max(busy_us, stuck_us) + drain_us + 4 * (request_timeout + view_change_timeout)
+    status_interval = max(
+        spread(stream, 20 * MILLISECOND_US, 30 * SECOND_US),
+        run_us * n * n // budget,
+        3 * round_trip_us + MILLISECOND_US,  # the loader's limit, at the highest jitter
+        4 * broadcast_us,  # if STATUS alone saturated a node, delays would have no bound
+    )
+    checkpoint_interval = spread(stream, 1, 100)
+    return schema.Consensus(
+        protocol=protocol,
+        signatures="fast",
+        block_max_txs=max(spread(stream, 1, 1000), transfers * 8 * n * n // budget),
+        block_interval=block_interval,
+        checkpoint_interval=checkpoint_interval,
+        window=checkpoint_interval * stream.between(2, 4),
+        request_timeout=request_timeout,
+        view_change_timeout=view_change_timeout,
+        status_interval=status_interval,
+    )
+
+
+def _count(burst: Transfers) -> int:
+    return -((burst.start - burst.stop) * burst.rate // HOUR_US)
+
+
+def _service_us(scenario: Scenario) -> int:
+    """A lower bound on the time that one transfer occupies the leader's CPU or link."""
+    payload_bytes = scenario.clients.payload_bytes if scenario.clients else 0
+    bits = (MESSAGE_BITS + 8 * payload_bytes) * (len(scenario.validators) - 1)
+    first = schema.declared(scenario).leader_of(keyless_committee(scenario), 0)
+    cpu, leader = scenario.cpu, next(node for node in scenario.validators if node.id == first)
+    cores = (leader.cpu and leader.cpu.cores) or cpu.cores or 1
+    bandwidth = leader.bandwidth or scenario.network.bandwidth
+    return max(cpu.verify // cores + cpu.execute, bits * SECOND_US // bandwidth)

@@ -1,0 +1,96 @@
+"""Adds random hardware, client settings and block size limits to a generated scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, TypeVar
+
+from msgspec.structs import replace
+
+from chainsim.runs.assembly.settings import world_settings
+from chainsim.testing.random_scenarios.faults import spread
+from consensus.limits import MAX_PAYLOAD_BYTES
+from consensus.types import quorum_size, weak_quorum_size
+from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator, declared
+from scenarios.support.rng import Stream
+from scenarios.values.units import SECOND_US
+
+T = TypeVar("T")
+
+MESSAGE_BITS: Final = 800
+"""A lower bound on the size of a signed transfer, and about the size of a vote."""
+MAX_SLOWDOWN: Final = 10
+MIN_KBIT: Final = 32
+
+
+def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
+    """Give half of the scenarios random hardware, client settings and block size limits. The status
+    interval is raised to suit the slowest machine."""
+    if stream.chance(500_000):
+        return scenario
+    scenario = replace(
+        scenario,
+        cpu=replace(scenario.cpu, cores=_maybe(stream, lambda: spread(stream, 2, 32))),
+        network=replace(scenario.network, downlink=_maybe(stream, lambda: _link(stream, scenario))),
+        validators=tuple(_validator(stream, scenario, it) for it in scenario.validators),
+    )
+    world, n = world_settings(scenario), len(scenario.validators)
+    machines = [world, *map(world.machine, world.nodes)]
+    slowest_bps = min(
+        bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps
+    )
+    broadcast_us = max(it.cpu.sign + n * it.cpu.verify for it in machines)
+    broadcast_us += n * MESSAGE_BITS * SECOND_US // slowest_bps
+    # The copies of one payload take at most a quarter of a second, or of a time-out.
+    sending_us = min(SECOND_US, scenario.consensus.request_timeout) // 4
+    max_payload = max(16, min(MAX_PAYLOAD_BYTES, slowest_bps * sending_us // (8 * n * SECOND_US)))
+    clients = _clients(stream, scenario, max_payload)
+    request_bytes = 300 + clients.payload_bytes
+    consensus = replace(
+        scenario.consensus,
+        status_interval=max(scenario.consensus.status_interval, 4 * broadcast_us),
+        block_max_bytes=_maybe(stream, lambda: spread(stream, 200, 40 * request_bytes)),
+    )
+    return replace(scenario, consensus=consensus, clients=clients)
+
+
+def _maybe(stream: Stream, draw: Callable[[], T]) -> T | None:
+    return draw() if stream.chance(400_000) else None
+
+
+def _link(stream: Stream, scenario: Scenario) -> int:
+    """A random bandwidth below or above the network's default, in bits per second."""
+    kbit = scenario.network.bandwidth // 1000
+    return 1000 * spread(stream, max(MIN_KBIT, kbit // MAX_SLOWDOWN), 2 * kbit)
+
+
+def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Validator:
+    """With a small probability, give a validator its own hardware, usually slower."""
+    if not stream.chance(250_000):
+        return validator
+
+    def own(usual_us: int) -> int | None:
+        return _maybe(stream, lambda: spread(stream, usual_us, MAX_SLOWDOWN * usual_us))
+
+    cpu = scenario.cpu
+    cores = _maybe(stream, lambda: spread(stream, 1, 8))
+    return replace(
+        validator,
+        cpu=OwnCpu(
+            sign=own(cpu.sign), verify=own(cpu.verify), execute=own(cpu.execute), cores=cores
+        ),
+        disk=OwnDisk(fsync=own(scenario.disk.fsync)),
+        bandwidth=_maybe(stream, lambda: _link(stream, scenario)),
+        downlink=_maybe(stream, lambda: _link(stream, scenario)),
+    )
+
+
+def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
+    n, model = len(scenario.validators), declared(scenario).fault_bound
+    count = stream.between(weak_quorum_size(n, model), quorum_size(n, model))
+    choices = ClientSettings(), ClientSettings(replies="quorum"), ClientSettings(replies=count)
+    return replace(
+        stream.pick(choices),
+        payload_bytes=_maybe(stream, lambda: spread(stream, 8, max_payload)) or 0,
+        reply_payload_bytes=_maybe(stream, lambda: spread(stream, 8, max_payload)) or 0,
+    )

@@ -1,0 +1,176 @@
+"""Adds a market workload, observers, faults of clients and reconfiguration to a scenario.
+
+None of these changes the correct verdict. Observers and clients have no vote, and a client that is
+lost for good need not be served. The validator set changes only if every set that the run can
+reach has at most f Byzantine members and a quorum of honest, running ones.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.faults.other_nodes import FULL, KINDS, LIGHT, watched
+from chainsim.explore.generate.faults.rare_faults import INTRUDER, with_intruder
+from chainsim.explore.generate.faults.reconfiguration import (
+    DRAWERS,
+    JOINER,
+    with_joiner,
+    with_licences,
+)
+from chainsim.explore.generate.market.market_rules import with_latest_rules
+from chainsim.testing.random_scenarios.faults import end_us, spread
+from nodes.hostile_clients import ATTACKS
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.client import FASTEST_US
+from scenarios.loader import load
+from scenarios.schema import Observer, Scenario
+from scenarios.support.rng import Stream
+from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
+from scenarios.workload.market import Market
+from scenarios.workload.transfers import Transfers
+
+MARKET_DAYS: Final = 6
+MARKET_CLIENTS: Final = 16
+"""About the number of a market's requests that are open at once."""
+MAX_MESSAGES: Final = 16_000
+"""A market or a reconfiguration is left out if it would add more messages than about this."""
+
+
+def with_participants(stream: Stream, scenario: Scenario) -> Scenario:
+    """Randomly add a market, observers, client faults and reconfiguration, or none of them."""
+    for chance, add in (
+        (150_000, _market),
+        (300_000, _observers),
+        (250_000, _client_faults),
+        (120_000, _attack),
+        (350_000, _reconfiguration),
+    ):
+        if stream.chance(chance):
+            scenario = add(stream, scenario)
+    return scenario
+
+
+def _busy_us(scenario: Scenario) -> int:
+    """The time at which the scenario's traffic and timed faults have all ended."""
+    stops = (getattr(it, "stop", 0) for it in scenario.workload)
+    return min(scenario.duration - 1, max([SECOND_US, *stops, *map(end_us, scenario.faults)]))
+
+
+def _moment_us(stream: Stream, scenario: Scenario) -> int:
+    """Choose a random time, preferably one at which requests are pending."""
+    spans = [(it.start, it.stop) for it in scenario.workload if isinstance(it, Transfers | Market)]
+    start, stop = stream.pick([*spans, *spans, (1, _busy_us(scenario))])
+    return min(_busy_us(scenario), stream.between(start, stop) + spread(stream, 10, SECOND_US))
+
+
+def _with(scenario: Scenario, *faults: Fault) -> Scenario:
+    return replace(scenario, faults=(*scenario.faults, *faults))
+
+
+def _with_refusals(scenario: Scenario) -> Scenario:
+    return replace(scenario, expect=replace(scenario.expect, refusals="ignore"))
+
+
+@cache
+def _market_base() -> Scenario:
+    return load("explore-money")
+
+
+def _market(stream: Stream, scenario: Scenario) -> Scenario:
+    """Add the genesis of ``explore-money``, and six business days of random market activity."""
+    n, consensus, base = len(scenario.validators), scenario.consensus, _market_base()
+    resent = MARKET_CLIENTS * n * scenario.duration // (2 * consensus.request_timeout)
+    if max(resent, 3 * n * n * 100) > MAX_MESSAGES:
+        return scenario
+    own, known = scenario.genesis, {party.id for party in base.genesis.parties}
+    parties = (party for party in own.parties if party.id not in {*known, "sbp"})
+    genesis = replace(
+        base.genesis,
+        parties=(*base.genesis.parties, *parties),
+        accounts=(*base.genesis.accounts, *own.accounts),
+        crowds=own.crowds,
+    )
+    start = 1 + stream.below(_busy_us(scenario) // 2)
+    day = spread(stream, 20 * MILLISECOND_US, (_busy_us(scenario) - start) // MARKET_DAYS)
+    market = Market(start=start, stop=start + MARKET_DAYS * day, cycles=stream.between(1, 6))
+    scenario = replace(
+        _with_refusals(scenario),
+        genesis=genesis,
+        calendar=replace(base.calendar, day=day),
+        workload=(*scenario.workload, market),
+    )
+    return with_latest_rules(scenario)
+
+
+def _outage(stream: Stream, scenario: Scenario, node: str, kinds: tuple[str, ...]) -> Fault:
+    """Generate a fault of an observer or client; one crash or isolation in four is permanent."""
+    kind = stream.pick(kinds)
+    fields: dict[str, Any] = {"node": node, "at": _moment_us(stream, scenario)}
+    if kind not in ("crash", "isolate") or stream.chance(750_000):
+        fields["downtime" if kind == "restart" else "for_"] = spread(
+            stream, MILLISECOND_US, _busy_us(scenario)
+        )
+    return FAULTS[kind](**fields)
+
+
+def _observers(stream: Stream, scenario: Scenario) -> Scenario:
+    """Add a full observer, a light one or both, each with up to two faults."""
+    for id_ in stream.pick(((FULL,), (LIGHT,), (FULL, LIGHT))):
+        watch = watched(stream, scenario) if id_ == LIGHT else ()
+        city = stream.pick(scenario.validators).city
+        observer = Observer(id=id_, city=city, light=id_ == LIGHT, watch=watch)
+        scenario = replace(scenario, observers=(*scenario.observers, observer))
+        kinds = tuple(kind for kind in KINDS if id_ == FULL or kind != "power-loss")
+        for _ in range(stream.below(3)):
+            scenario = _with(scenario, _outage(stream, scenario, id_, kinds))
+    return scenario
+
+
+def _client_faults(stream: Stream, scenario: Scenario) -> Scenario:
+    """Add up to four faults of clients; some crashes wipe the disk."""
+    owners = sorted({account.owner for account in scenario.genesis.accounts if account.owner})
+    for _ in range(stream.between(1, 4)):
+        fault = _outage(stream, scenario, stream.pick(owners), KINDS)
+        if fault.kind == "crash" and stream.chance(250_000):
+            fault = replace(fault, mode="amnesia")
+        scenario = _with(scenario, fault)
+    return scenario
+
+
+def _attack(stream: Stream, scenario: Scenario) -> Scenario:
+    """Add a malicious client whose attack has 2 to 64 steps."""
+    length_us = spread(stream, 10 * MILLISECOND_US, _busy_us(scenario))
+    interval_us = max(FASTEST_US, length_us // spread(stream, 2, 64))
+    fields: dict[str, Any] = {"node": INTRUDER, "rate": 10 * max(1, HOUR_US // interval_us // 10)}
+    at_us = _moment_us(stream, scenario)
+    attack = FAULTS[stream.pick(tuple(ATTACKS))](at=at_us, for_=length_us, **fields)
+    return with_intruder(_with(_with_refusals(scenario), attack))
+
+
+def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
+    """Add up to three changes of the validator set or its keys; they may overlap."""
+    n, clients = len(scenario.validators), scenario.clients
+    if clients and isinstance(clients.replies, int):  # the number suits only the first set
+        return scenario
+    affordable = MAX_MESSAGES // (3 * (n + 1) ** 2 * scenario.consensus.window)
+    for _ in range(min(affordable, stream.between(1, 3))):
+        kind, at_us = stream.pick(tuple(DRAWERS)), _moment_us(stream, scenario)
+        node = JOINER if kind == "add-validator" else stream.pick(scenario.validators).id
+        fields: dict[str, Any] = {"node": node, "at": at_us}
+        if kind == "revoke-licence":
+            fields["notice"] = stream.between(1, at_us)
+        elif kind == "proactive-recovery":
+            every_us = spread(stream, 10 * MILLISECOND_US, _busy_us(scenario))
+            fields = {"at": at_us, "every": every_us, "until": at_us + 2 * every_us}
+        changed = with_licences(
+            with_joiner(_with(_with_refusals(scenario), FAULTS[kind](**fields)))
+        )
+        usage = Usage(changed)
+        if usage.safety_margin >= 0 and usage.keeps_progress and not problems(changed):
+            scenario = changed
+    return scenario

@@ -1,0 +1,119 @@
+"""Adds a permanently distant validator to a scenario, or a recovery under steady load.
+
+Neither changes the correct verdict. Every machine can carry the load, and timers are lengthened if
+they would be too short for the latency, or for sending one piece of a state transfer.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import Usage
+from chainsim.runs.assembly.settings import world_settings
+from chainsim.testing.random_scenarios.faults import end_us, spread
+from chainsim.testing.random_scenarios.machines import MESSAGE_BITS
+from consensus.parameters import DEFAULT_LIMITS
+from scenarios.faults import FAULTS
+from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
+from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import CrowdSpec
+from scenarios.validation.latencies import largest_round_trip_us
+from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
+from scenarios.workload.transfers import Transfers
+
+MAX_MESSAGES: Final = 20_000
+"""About the messages that the blocks of a steady load may take."""
+LOAD_INTERVALS: Final = 20
+"""The status intervals for which the load goes on after the return: more than the rejoin bound."""
+
+
+def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
+    """Randomly add a distant validator and a recovery under load, unless time-outs are capped."""
+    if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
+        return scenario
+    faulty = Usage(scenario).faulty
+    ids = [it.id for it in scenario.validators]
+    node = stream.pick([id_ for id_ in ids if id_ not in faulty] or ids)
+    if stream.chance(200_000):
+        scenario = _distant(stream, scenario, node)
+    return _steady_load(stream, scenario, node) if stream.chance(250_000) else scenario
+
+
+def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
+    """Give the links of ``node`` a latency of up to 600 ms, in one direction or in both."""
+    latency_us = max(
+        largest_round_trip_us(scenario), spread(stream, 50 * MILLISECOND_US, 600 * MILLISECOND_US)
+    )
+    ends = stream.pick((("from_",), ("to",), ("from_", "to"), ("from_", "to")))
+    fields: list[dict[str, Any]] = [{end: (node,), "at": 1, "latency": latency_us} for end in ends]
+    status_us = max(scenario.consensus.status_interval, 8 * latency_us)
+    return replace(
+        scenario,
+        consensus=replace(scenario.consensus, status_interval=status_us),
+        faults=(*scenario.faults, *(FAULTS["link"](**it) for it in fields)),
+    )
+
+
+def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
+    """Add many accounts and, after all other events, a steady load during which ``node`` is down or
+    isolated for so many blocks that it needs a state transfer."""
+    n, consensus = len(scenario.validators), scenario.consensus
+    copies = n if conduct(scenario).relays else 1
+    blocks = MAX_MESSAGES // (3 * n * n * copies)
+    if blocks < 4 * LOAD_INTERVALS or Usage(scenario).quorum_margin < 1:
+        return scenario
+    per_block = min(consensus.block_max_txs, spread(stream, 1, 4))
+    block_us, piece_us = _costs_us(scenario, per_block, copies)
+    status_us = max(consensus.status_interval, 4 * piece_us)
+    period_us = max(
+        consensus.block_interval, 8 * block_us, status_us * 2 * LOAD_INTERVALS // blocks
+    )
+    status_us = max(status_us, period_us)
+    interval = spread(stream, 1, 5)
+    consensus = replace(
+        consensus,
+        block_interval=period_us,
+        checkpoint_interval=interval,
+        window=2 * interval,
+        status_interval=status_us,
+        request_timeout=max(consensus.request_timeout, 4 * period_us, status_us),
+        limits=ConsensusLimits(
+            piece_bytes=spread(stream, 512, DEFAULT_LIMITS.piece_bytes),
+            pieces_per_source=spread(stream, 1, DEFAULT_LIMITS.pieces_per_source),
+        ),
+    )
+    stops = (it.stop for it in scenario.workload if isinstance(it, Transfers))
+    start = max([SECOND_US, *stops, *map(end_us, scenario.faults)])
+    away_us = period_us * stream.between(4 * interval, blocks // 2)
+    stop = start + away_us + LOAD_INTERVALS * status_us
+    rate = 10 * max(1, per_block * HOUR_US // period_us // 10)
+    forgets = not (conduct(scenario).remembers_votes and declared(scenario).has_disk)
+    away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
+    outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
+    count = spread(stream, 100, 20_000)
+    crowd = CrowdSpec(id="branch", owner="dealer-0", count=count, balance=("100000000.00 PKR",))
+    return replace(
+        scenario,
+        consensus=consensus,
+        genesis=replace(scenario.genesis, crowds=(crowd,)),
+        workload=(*scenario.workload, Transfers(rate=rate, start=start, stop=stop)),
+        faults=(*scenario.faults, outage),
+        duration=max(scenario.duration, stop + status_us),
+    )
+
+
+def _costs_us(scenario: Scenario, transfers: int, copies: int) -> tuple[int, int]:
+    """The slowest machine's times to process a block and to send one piece of a state transfer."""
+    world, n = world_settings(scenario), len(scenario.validators)
+    machines = [world, *map(world.machine, world.nodes)]
+    bps = min(bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps)
+    payload_bits = 8 * scenario.clients.payload_bytes if scenario.clients else 0
+    messages = n * copies * (2 + transfers)
+    cpu_us = max(
+        messages * max(it.cpu.sign, it.cpu.verify) + transfers * it.cpu.execute for it in machines
+    )
+    link_us = messages * (2 * MESSAGE_BITS + payload_bits) * SECOND_US // bps
+    disk_us = max(it.disk.fsync for it in machines)
+    return cpu_us + link_us + disk_us, 8 * DEFAULT_LIMITS.piece_bytes * SECOND_US // bps

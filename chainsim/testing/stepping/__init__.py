@@ -1,0 +1,1 @@
+"""Advances a cluster's simulation in steps, and collects what has happened in it."""

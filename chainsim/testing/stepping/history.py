@@ -1,0 +1,102 @@
+"""Collects executed chains, final requests and receipt codes from the trace."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.testing.stepping.messages import MessageTable
+from chainsim.trace.records import Executed, Installed, NodeChanged, Reached, Record
+from chainsim.trace.records import Final as FinalRecord
+from consensus.types import Digest, NodeId, Sequence
+from nodes.block import Block
+from nodes.ledger.transactions import Transaction, decode
+from scenarios.values.client_ids import party_of
+
+Name = tuple[bytes, str, int]
+"""Identifies a request: (operation, party, request number)."""
+_FOLLOWED: Final = frozenset((Executed, Installed, FinalRecord, NodeChanged))
+
+
+class History:
+    """The trace records of a cluster, and the chains and request results derived from them."""
+
+    def __init__(self) -> None:
+        self.records: Final[list[Record]] = []
+        self.messages: Final = MessageTable(self.records)
+        self.final: Final[list[tuple[str, int]]] = []
+        """The party and number of each request whose result its client has accepted, in order."""
+        self.replayed: Final[list[Reached]] = []
+        """The records that only repeat, from a validator's disk, what it reached before a crash."""
+        self.codes: Final[dict[Name, str]] = {}
+        self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}
+        """The results, by client and request number."""
+        self.payments: Final[dict[tuple[str, int], str]] = {}
+        """The ids of queued payments, by party and request number."""
+        self.heights: Final[dict[NodeId, Sequence]] = {}
+        """The height of each validator's latest durable block."""
+        self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
+        self._blocks: Final[dict[Digest, Block]] = {}
+        """The blocks that any validator executed, by the hash of their header."""
+        self._tips: Final[dict[NodeId, Digest]] = {}
+        self._restarted: Final[set[NodeId]] = set()
+        """The validators that have added nothing to their chain since a restart."""
+        self._operations: Final[dict[tuple[str, int], bytes]] = {}
+
+    def add(self, record: Record) -> None:
+        """Add the next trace record."""
+        self.records.append(record)
+        if type(record) in _FOLLOWED:  # most records are votes and writes
+            self.follow(record)
+
+    def follow(self, record: Record) -> None:
+        """Update the chains and results, without adding ``record`` to the trace."""
+        if isinstance(record, Executed | Installed):
+            self._tips[record.node] = record.header_hash
+            self.heights[record.node] = record.sequence
+            if not record.replayed:
+                self._restarted.discard(record.node)
+        if isinstance(record, Executed) and record.block is not None:
+            self._executed(record.node, record.block)
+        elif isinstance(record, FinalRecord):
+            self.answers[record.node, record.number] = record
+            self.final.append((party_of(record.node), record.number))
+        elif isinstance(record, NodeChanged) and record.state == "up":
+            self._chains.pop(record.node, None)
+            if self._tips.pop(record.node, None):
+                self._restarted.add(record.node)
+
+    def transaction(self, party: str, number: int) -> Transaction | None:
+        """The transaction of an executed request."""
+        return decode(self.operation(party, number))
+
+    def operation(self, party: str, number: int) -> bytes:
+        """The encoded transaction of a request; empty until it is executed."""
+        return self._operations.get((party, number), b"")
+
+    def chain(self, node: NodeId) -> tuple[Block, ...]:
+        """The blocks that a validator executed since its last boot, including replayed ones."""
+        blocks = self._chains.get(node, {})
+        return tuple(blocks[height] for height in sorted(blocks))
+
+    def ancestry(self, node: NodeId, above: Sequence = 0, live_tip: Digest = b"") -> list[Block]:
+        """The blocks after height ``above`` that lead to a validator's state, including those that
+        a snapshot replaced. Following the hashes keeps the branches of a fork apart."""
+        blocks = []
+        block = self._blocks.get(self._tips.get(node, b""))
+        if node in self._restarted:
+            # A process has its stored chain at once, but the trace shows that only later.
+            block = self._blocks.get(live_tip, block)
+        while block is not None and block.header.height > above:
+            blocks.append(block)
+            block = self._blocks.get(block.header.parent)
+        return blocks[::-1]
+
+    def _executed(self, node: NodeId, block: Block) -> None:
+        self._chains.setdefault(node, {})[block.header.height] = block
+        self._blocks.setdefault(block.header.hash, block)
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=True):
+            self._operations.setdefault((request.sender, request.number), request.operation)
+            name = (request.operation, request.sender, request.number)
+            self.codes.setdefault(name, receipt.code)
+            if receipt.data and (payment := dict(receipt.data).get("payment")):
+                self.payments[request.sender, request.number] = payment

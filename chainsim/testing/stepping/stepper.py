@@ -1,0 +1,155 @@
+"""Runs a cluster's simulation in steps that a saved scenario can reproduce.
+
+A step ends only after the last event of a microsecond, as a scenario does. A change that a running
+simulation can't take is made by replaying the run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final
+
+from chainsim.results.history.request_log import RequestRow, Ticket
+from chainsim.runs.build import build
+from chainsim.runs.live_business.recording import Recording
+from chainsim.simulation.mangling import Chooser
+from chainsim.simulation.scheduler import END, FAULT
+from chainsim.testing.stepping.history import History
+from chainsim.testing.stepping.replayed_milestones import is_replayed
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import MILESTONES, MessageMoved, Record
+from nodes.validator import Validator
+
+
+class Stepper:
+    """The simulation of a ``Recording``, its history, and the time that it has reached."""
+
+    def __init__(self, recording: Recording, *, messages: bool, memoise: bool) -> None:
+        self.recording: Final = recording
+        self._messages: Final = messages
+        self._memoise: Final = memoise
+        self.now_us = -1
+        """The current virtual time; -1 before the first event."""
+        self.watch: Callable[[Record], bool] | None = None
+        """Ends the step at the first record that it accepts, and is then reset to None."""
+        self.stops_at_answer = False
+        """Whether the step ends when a client gets a result, or gives a request or a verb up."""
+        self.choosers: Final[dict[int, Chooser]] = {}
+        """The test's filter functions, by the index of their fault."""
+        self.has_raised = False
+        """Whether an exception has passed through the simulation."""
+        self.ledgers_read: Final[set[str]] = set()
+        """The validators whose ledgers the test has read, since a wait last cleared this set."""
+        self._is_stopping = False
+        self._build()
+
+    def advance(
+        self,
+        until_us: int,
+        stop: Callable[[], bool] | None,
+        observers: Sequence[Callable[[int], bool]],
+    ) -> None:
+        """Run to ``until_us``, with ``stop`` as for ``World.run``. Each of ``observers`` is called
+        with the time after each event, and ends the step by returning True."""
+        world = self.simulation.world
+        world.scheduler.after_event = partial(self._after_event, observers) if observers else None
+        self._is_stopping = False
+        try:
+            world.run(until_us, stop=stop)
+        except BaseException:
+            self.has_raised = True
+            self.now_us = until_us  # so that the scenario reaches what went wrong
+            raise
+        self.now_us = world.now_us
+
+    def rebuild(self, *, changes_past: bool = False) -> None:
+        """Rebuild the simulation after its future faults have changed, and replay it up to now."""
+        before = self.simulation.recorder.digest()
+        clients = self.simulation.clients, self.simulation.world.joined
+        # A new fault makes the replay simulate the round that is being held back.
+        holds_round = self.simulation.world.skipper.empty_blocks.is_running
+        self.simulation.release_child()
+        self._build()
+        if self.now_us >= 0:
+            self.simulation.world.run(self.now_us)
+        # The boot of a client is in the digest.
+        has_new_client = (self.simulation.clients, self.simulation.world.joined) != clients
+        may_differ = changes_past or has_new_client or holds_round
+        assert may_differ or self.simulation.recorder.digest() == before, (
+            "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
+        )
+
+    def last_ticket(self, party: str) -> Ticket:
+        """The ticket of the transaction that the test has just sent for ``party``."""
+        simulation = self.simulation
+        client = simulation.nodes.client_of(party)
+        own_workloads = range(len(self.recording.base.workload), len(simulation.scenario.workload))
+        # The scenario's own steps may have followed it within the same microsecond.
+        for number in range(simulation.measurement.log.tickets[client], 0, -1):
+            row = simulation.measurement.log.rows.get((client, number))
+            if row and (row.step is None or simulation.plan[row.step].workload in own_workloads):
+                return client, number
+        return client, 0  # the run had ended, and sent nothing
+
+    def request(self, ticket: Ticket) -> RequestRow:
+        """The state of a request so far."""
+        return self.simulation.measurement.log.rows.get(ticket) or RequestRow(*ticket, self.now_us)
+
+    def most_advanced(self) -> Validator | None:
+        """The running honest validator with the longest chain."""
+        nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
+        running = [node for node in nodes if isinstance(node, Validator)]
+        return max(running, key=lambda node: node.ledger.height, default=None)
+
+    def _build(self) -> None:
+        recorder = Recorder()
+        self.history = History()
+        kinds: tuple[type[Record], ...] = MILESTONES
+        if self._messages:
+            kinds += (MessageMoved,)
+        for kind in kinds:
+            recorder.subscribe(kind, self._on_record)
+        for kind in (records.Final, records.Refused, records.Dropped, records.SeatDecided):
+            recorder.subscribe(kind, self._on_answer)
+        self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
+        self.simulation.measurement.forks.logs.expect_faults()
+        self.simulation.world.faults.choosers = self.choosers
+        self.recording.attach(self.simulation)
+        recorder.after_seal = self._after_seal
+
+    def _after_seal(self, recorder: Recorder) -> None:
+        """Follow the chains while ``Cluster.run`` settles requests after the scenario's end."""
+        for kind in MILESTONES:
+            recorder.subscribe(kind, self.history.follow)
+
+    def _on_record(self, record: Record) -> None:
+        if type(record) is records.Reached:
+            host = self.simulation.world.network.hosts[record.node]
+            boot = host.boot_milestones
+            if boot and is_replayed(record, boot, self.history.records):
+                self.history.replayed.append(record)
+        self.history.add(record)
+        if self.watch is not None and self.watch(record):
+            self.watch = None
+            self.stop_after(record.at_us)
+
+    def _on_answer(self, record: Record) -> None:
+        if self.stops_at_answer:
+            self.stop_after(record.at_us)
+
+    def _after_event(self, observers: Sequence[Callable[[int], bool]]) -> None:
+        scheduler = self.simulation.world.scheduler
+        if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
+            return
+        for ends_step in observers:
+            if ends_step(scheduler.now_us):
+                self.stop_after(scheduler.now_us)
+
+    def stop_after(self, at_us: int) -> None:
+        """End the step after the last event of the microsecond ``at_us``."""
+        if not self._is_stopping:
+            self._is_stopping = True
+            scheduler = self.simulation.world.scheduler
+            scheduler.push(at_us, END, 1, scheduler.finish)

@@ -1,0 +1,124 @@
+"""A cluster whose parties are awaited by a test's own trio tasks."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import Any, Final, TypeVar
+
+import trio
+
+from chainsim.processes.deployed.intents import Result
+from chainsim.processes.deployed.reading import Balance, Lookup
+from chainsim.testing.arguments.durations import Duration, duration_us
+from chainsim.testing.control import Cluster
+from chainsim.testing.default_scenario import make_scenario
+from chainsim.testing.parties.party import Business, PartySession, Transactions
+from chainsim.testing.parties.pending import Pending
+from chainsim.testing.parties.statements import StatementPage
+from chainsim.testing.trio_tests.task_driver import TaskDriver
+from scenarios.schema import Scenario
+
+T = TypeVar("T")
+
+SETTLING_US: Final = 60_000_000
+"""The time that open requests get at the end of a test."""
+
+
+class Network(Cluster):
+    """The ``net`` of ``async with network() as net``: a ``Cluster`` with async parties."""
+
+    _MEMOISES = True
+
+    def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
+        super().__init__(scenario, messages=messages)
+        self._boot()
+        self.driver: Final = TaskDriver(self._controls)
+
+    def party(self, id_: str, *, timeout: Duration | None = None) -> AsyncSimulatedParty:  # type: ignore[override]
+        """A party with the interface of ``chainsim.AsyncParty``, and the verbs. A call that stalls
+        raises ``NotReached``; with a ``timeout``, it returns a result whose ``code`` is None."""
+        timeout_us = None if timeout is None else duration_us(timeout)
+        return AsyncSimulatedParty(self._session(id_), self.driver, timeout_us)
+
+    def finish(self) -> None:
+        """Plays the rest of the scenario, whose expectations need it, and runs all checks."""
+        base, world = self._recording.base, self._simulation.world
+
+        def is_played() -> bool:
+            return not (world.submissions_ahead or (base.faults and world.faults.is_pending()))
+
+        if (base.workload or base.faults) and not is_played():
+            self._run(max(self.now_us, base.duration), stop=is_played)
+        if not world.settled():
+            self._run(self.now_us + SETTLING_US, stop=world.settled)
+        if world.settled():
+            self._wait_for_disks(self.now_us + SETTLING_US)
+        self._simulation.measurement.is_played = True
+        self.check()
+
+
+def make_network(n: int = 4, *, messages: bool = False, **options: Any) -> Network:
+    """A network for the arguments of ``chainsim.testing.cluster``."""
+    return Network(make_scenario(n, **options), messages=messages)
+
+
+class AsyncSimulatedParty(Business[Awaitable[Result]]):
+    """``SimulatedParty`` with calls to await. Cancelling a call doesn't recall what it has sent."""
+
+    def __init__(self, session: PartySession, driver: TaskDriver, timeout_us: int | None) -> None:
+        super().__init__(session, timeout_us)
+        self._driver: Final = driver
+
+    async def __aenter__(self) -> AsyncSimulatedParty:
+        return self
+
+    async def __aexit__(self, *_error: object) -> None:
+        """Unlike a deployed party, this one has no connections to close."""
+
+    def _call(self, send: Callable[[], Pending]) -> Awaitable[Result]:
+        async def call() -> Result:
+            return (await self._results([send()]))[0]
+
+        return self._driver.tracked(call)
+
+    def submit_all(
+        self, transactions: Transactions, *, cosigners: Iterable[str] = (), via: str | None = None
+    ) -> Awaitable[list[Result]]:
+        async def call() -> list[Result]:
+            requests, groups = self._session.submit_all(transactions, cosigners, via)
+            for group in groups:
+                await self._results(group)
+                if not all(pending.done for pending in group):
+                    break
+            return [pending.result for pending in requests]
+
+        return self._driver.tracked(call)
+
+    def wait(self, *sent: Pending) -> Awaitable[list[Result]]:
+        return self._driver.tracked(lambda: self._results(sent or self._session.last))
+
+    def balance(self, account: str | None = None) -> Awaitable[Balance]:
+        return self._read(lambda: self._session.balance(account))
+
+    def receipt(self, key: str | int) -> Awaitable[Lookup]:
+        return self._read(lambda: self._session.receipt(key))
+
+    def statement(
+        self, after: str | None = None, *, account: str | None = None
+    ) -> Awaitable[StatementPage]:
+        return self._read(lambda: self._session.statement(after, account))
+
+    async def _results(self, sent: Sequence[Pending]) -> list[Result]:
+        for pending in sent:
+            limit_s = math.inf
+            if self._timeout_us is not None:
+                limit_s = (max(0, pending.due_us - self._driver.now_us) + self._timeout_us) / 1e6
+            with trio.move_on_after(limit_s):
+                await self._driver.wait(self.id, pending)
+            if not pending.done:
+                break
+        return [pending.result for pending in sent]
+
+    def _read(self, query: Callable[[], T]) -> Awaitable[T]:
+        return self._driver.tracked(lambda: self._driver.read(query))
