@@ -7,7 +7,7 @@ Reading order:
 3. ``events`` and ``effects``: the inputs and outputs of a replica. A host must carry out effects in
    their order.
 4. ``protocol``: the interface of a protocol, and the table of those that exist.
-5. ``misbehaviour``, ``evidence`` and ``forensics``: kinds of misbehaviour, their proofs, and who
+5. ``misbehaviour`` and ``accountability``: kinds of misbehaviour, their proofs, and who
    caused a fork.
 6. ``pbft``: Castro and Liskov's protocol, with its theory of operation. ``raft`` is the shortest
    protocol, and tolerates only crashes.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import msgspec
 
 from consensus.encoding import digest_of
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Committee, Digest, Member, NodeId, ScheduledChange, Sequence
 
 

@@ -16,11 +16,10 @@ from typing import Any, Literal
 
 import msgspec
 
+from consensus.accountability.evidence import Judge, Rules, public_rules
+from consensus.accountability.forensics import Forensics
 from consensus.conduct import Conduct, configured
 from consensus.crypto import Verifier
-from consensus.evidence import Judge, Rules, public_rules
-from consensus.forensics import Forensics
-from consensus.lazy import lazy
 from consensus.messages import (
     MESSAGE_TYPES,
     SHARED,
@@ -42,6 +41,7 @@ from consensus.messages import (
 )
 from consensus.parameters import Parameters
 from consensus.records import LogRecord
+from consensus.support.lazy import lazy
 from consensus.types import (
     Committee,
     Digest,

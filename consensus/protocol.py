@@ -14,17 +14,17 @@ from typing import Any, Final, Protocol, cast
 
 import msgspec
 
+from consensus.accountability.rejections import Rejection, ignore
 from consensus.checkpoint_state import CheckpointState
 from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.external import DiskRecord, command_of, declaration_in
 from consensus.effects import Effect
 from consensus.errors import ConfigurationError
 from consensus.events import Event
-from consensus.external import DiskRecord, command_of, declaration_in
 from consensus.idle import Idle, Skip
 from consensus.messages import CertifiedState, Message, Request
 from consensus.parameters import CLOCK_DRIFT_US, Parameters, QbftOptions
-from consensus.rejections import Rejection, ignore
 from consensus.types import Committee, LeaderRule, NodeId, Sequence, View
 
 __all__ = [
@@ -389,7 +389,9 @@ def declaration_of(name: str) -> Declaration:
         if (declared.proposal, declared.votes) != (base.proposal, base.votes):
             declared = msgspec.structs.replace(declared, family="")
     if has_own_leader_rule(declared) and not declared.follows_leader:
-        from consensus.own_leaders import rule_in_force  # It needs this module's ``Environment``.
+        from consensus.declaring.own_leaders import (
+            rule_in_force,
+        )  # It needs this module's ``Environment``.
 
         rule = rule_in_force(maker, declared.leader, _shipped_rule(declared), declared.tuning)
         declared = msgspec.structs.replace(declared, leader=rule)

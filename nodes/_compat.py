@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from consensus.module_aliases import alias_modules, moved_into
+from consensus.support.module_aliases import alias_modules, moved_into
 
 MOVED: Final = {
     **moved_into("ledger.compliance", "claims licensing parties programme"),

@@ -12,9 +12,9 @@ from typing import Final, Generic
 import msgspec
 
 from consensus.encoding import digest_of
-from consensus.lazy import lazy
 from consensus.messages import Batch
 from consensus.messages.common import C
+from consensus.support.lazy import lazy
 from consensus.types import Digest, Sequence
 from nodes.ledger.values.receipts import BlockOutcome, Receipt
 

@@ -21,14 +21,14 @@ from typing import Final
 
 import msgspec
 
-from consensus.configurations import Configurations
 from consensus.crypto import Signer
 from consensus.effects import Broadcast, Compute, Effect, Send
-from consensus.elapsed import Elapsed
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.idle import Idle, Skip
 from consensus.messages import CoSignature, FetchProof, Reply, Request, StateProof, signed
 from consensus.parameters import DEFAULT_LIMITS
+from consensus.replica_state.configurations import Configurations
+from consensus.support.elapsed import Elapsed
 from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import ChainSpec, padding
 from nodes.client_log import ClientLog

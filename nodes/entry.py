@@ -16,8 +16,8 @@ from typing import Final
 
 from msgspec.structs import astuple
 
+from consensus.accountability.rejections import DAMAGED
 from consensus.messages import Request
-from consensus.rejections import DAMAGED
 from nodes.chain_spec import EntryNodes
 
 

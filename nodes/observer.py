@@ -24,7 +24,6 @@ from typing import Final
 
 import msgspec
 
-from consensus.configurations import Configurations
 from consensus.crypto import Verifier
 from consensus.effects import CancelTimer, Compute, Effect, Milestone, Send, SetTimer, TimerKey
 from consensus.errors import ConfigurationError
@@ -42,6 +41,7 @@ from consensus.messages import (
     ReceiptProof,
     StateProof,
 )
+from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Header
 from nodes.effects import BalanceProven, BlocksProven, ReceiptProven

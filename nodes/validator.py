@@ -12,9 +12,9 @@ from typing import Any, Final
 
 import msgspec
 
+from consensus.accountability.rejections import Rejection
 from consensus.checkpoint_state import CheckpointState
 from consensus.crypto import Signer
-from consensus.cycles import break_cycles
 from consensus.effects import (
     Broadcast,
     Compact,
@@ -32,7 +32,7 @@ from consensus.messages import Batch, Certificate, CertifiedBatch, Message, Requ
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import PROTOCOLS, Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
-from consensus.rejections import Rejection
+from consensus.support.cycles import break_cycles
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.block import Block, block_of
 from nodes.chain import Chain

@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.chain.database import Database
 from chainsim.support.text.transactions import stored_transaction
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from nodes.ledger.transactions import Body, Transaction
 from nodes.ledger.values.receipts import DVP_EXPIRE
 

@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING
 
-from consensus.module_aliases import forward_attributes
+from consensus.support.module_aliases import forward_attributes
 
 if TYPE_CHECKING:
     from chainsim.checks.suite import *  # noqa: F403

@@ -16,9 +16,9 @@ from consensus.conduct import Conduct
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
-from consensus.lazy import lazy
 from consensus.messages import Batch
 from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_of
+from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis

@@ -17,10 +17,10 @@ import msgspec
 from chainsim import __version__
 from chainsim.processes import log
 from chainsim.processes.certificates import MAX_KEYS, Peer, PeerRejected
-from consensus.configurations import Configurations
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.messages import CertifiedState
+from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client

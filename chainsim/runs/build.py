@@ -32,8 +32,8 @@ from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.crypto import Ed25519Scheme
-from consensus.cycles import break_cycles
 from consensus.protocol import PROTOCOLS
+from consensus.support.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, GuardedMemo, Memo

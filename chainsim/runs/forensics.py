@@ -1,8 +1,9 @@
 """Finds the validators that caused a fork, from a run's stored findings or else by a replay.
 
 The replay archives each honest validator's decisions and protocol-specific records, and
-``consensus.forensics`` analyses them. A run recorded by another version may diverge on replay. The
-logs are valid up to the first difference; later forks are taken from the recorded milestones.
+``consensus.accountability.forensics`` analyses them. A run recorded by another version may diverge
+on replay. The logs are valid up to the first difference; later forks are taken from the recorded
+milestones.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from chainsim.runs.replay import CHANGED, REAL, comparison_with, legacy_of, mile
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
-from consensus.forensics import Decision, forks_of
+from consensus.accountability.forensics import Decision, forks_of
 from consensus.protocol import is_withheld
 from consensus.types import NodeId
 from scenarios.schema import Scenario

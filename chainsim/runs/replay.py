@@ -37,7 +37,7 @@ from chainsim.support.exit_codes import ExitCode, writing
 from chainsim.support.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Record
-from consensus.external import NOTE, command_of
+from consensus.declaring.external import NOTE, command_of
 from consensus.types import NodeId
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.market.genesis import under_rules

@@ -8,10 +8,10 @@ from chainsim.simulation.scheduler import Scheduler
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.user import Answer
 from chainsim.trace.recorder import Recorder
+from consensus.accountability.rejections import Rejection
 from consensus.effects import Effect, TimerKey
 from consensus.events import Event
 from consensus.messages import Message
-from consensus.rejections import Rejection
 from nodes.block import Block
 from nodes.host import Write
 

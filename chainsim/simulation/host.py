@@ -18,12 +18,12 @@ from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
 from chainsim.trace.records.transient import VariantHandled
 from consensus import effects as do
+from consensus.accountability.rejections import DAMAGED, Rejection
 from consensus.causes import Cause
 from consensus.common.replica import Replica
 from consensus.effects import TimerKey
 from consensus.events import Boot, Event, Receive, Submit
 from consensus.messages import Message
-from consensus.rejections import DAMAGED, Rejection
 from nodes.durable import Found
 from nodes.effects import SubmissionRefused
 from nodes.validator import Validator

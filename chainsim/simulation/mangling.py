@@ -10,8 +10,8 @@ import msgspec
 from msgspec import inspect
 
 from chainsim.simulation.draws import ATTEMPT_SHIFT, Identity
+from consensus.accountability.rejections import DAMAGED
 from consensus.messages import Batch, Message
-from consensus.rejections import DAMAGED
 from scenarios.faults.primitives import PICKED, Mangle, Priorities
 from scenarios.support.rng import PPM
 

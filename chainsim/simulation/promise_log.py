@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.simulation.devices.disk import Disk, Survival
-from consensus.promises import Promises
+from consensus.replica_state.promises import Promises
 
 
 class PromiseLog:

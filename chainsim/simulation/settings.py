@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from chainsim.simulation.latency import LatencyModel, model_of
 from consensus.common.back_off import IDLE_INTERVALS
-from consensus.lazy import lazy
 from consensus.parameters import DEFAULT_LIMITS
+from consensus.support.lazy import lazy
 from consensus.types import NodeId
 from scenarios import schema
 

@@ -37,13 +37,13 @@ from chainsim.simulation.status import MessageCounts, Progress, WorldKind
 from chainsim.simulation.trace_emitter import TraceEmitter
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
+from consensus.accountability.rejections import Rejection
 from consensus.crypto import Signer
-from consensus.cycles import break_cycles
 from consensus.declaration import Declaration
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, declaration_of
-from consensus.rejections import Rejection
+from consensus.support.cycles import break_cycles
 from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS

@@ -10,9 +10,9 @@ from collections.abc import Callable
 from operator import itemgetter
 from typing import Final
 
+from consensus.declaring.external import Packet
 from consensus.effects import Effect, Send
 from consensus.events import Event, Receive
-from consensus.external import Packet
 from consensus.types import NodeId
 
 Step = tuple[int, NodeId, Event, list[Effect]]

@@ -29,7 +29,7 @@ from chainsim.trace.records import (
     Withheld,
     Worked,
 )
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 
 _ENCODER = msgspec.msgpack.Encoder(order="deterministic")
 _JSON = msgspec.json.Encoder(order="deterministic")

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec.structs import force_setattr
 
+from consensus.accountability.evidence import Judge, Rules, verify
+from consensus.accountability.sign_guard import SignGuard
 from consensus.causes import Cause
 from consensus.certificates import (
     Accepts,
@@ -22,9 +24,7 @@ from consensus.certificates import (
     stable_proof_is_valid,
 )
 from consensus.checkpoint_state import CheckpointState
-from consensus.common.guard import SignGuard
 from consensus.common.pacing import Pacer
-from consensus.configurations import Configurations
 from consensus.effects import (
     Broadcast,
     CancelTimer,
@@ -38,12 +38,12 @@ from consensus.effects import (
     SetTimer,
     TimerKey,
 )
-from consensus.elapsed import Elapsed
 from consensus.events import Event
-from consensus.evidence import Judge, Rules, verify
 from consensus.messages import Certificate, Checkpoint, Message, Request, Vote, rewritten
 from consensus.misbehaviour import Misbehaviour
 from consensus.records import HaltedRecord, MutedRecord
+from consensus.replica_state.configurations import Configurations
+from consensus.support.elapsed import Elapsed
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 if TYPE_CHECKING:

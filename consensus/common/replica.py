@@ -9,11 +9,11 @@ from typing import Any, Final
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
 from consensus.common.checkpoints import Checkpoints
-from consensus.common.containers import Bound, LedgerFacts, bounds
 from consensus.common.core import Core
 from consensus.common.execution import Execution
 from consensus.common.membership import Membership
 from consensus.common.requests import FORWARD
+from consensus.common.self_checks.containers import Bound, LedgerFacts, bounds
 from consensus.common.state_transfer import TRANSFER, StateTransfer
 from consensus.effects import Effect
 from consensus.errors import ConfigurationError

@@ -6,8 +6,8 @@ from typing import Any, ClassVar
 
 import msgspec
 
-from consensus.lazy import lazy
 from consensus.messages.common import Certificate, Checkpoint, Message, Proposal, Vote, uncovered_in
+from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 

@@ -10,7 +10,7 @@ import msgspec
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.encoding import canonical, digest_of, encode
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 NULL_DIGEST: Final[Digest] = digest_of("null-batch")

@@ -1,10 +1,17 @@
-"""The bounds of PBFT's own containers; see ``consensus.common.containers``."""
+"""The bounds of PBFT's own containers; see ``consensus.common.self_checks.containers``."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus.common.containers import Bound, LedgerFacts, in_window, inner, per_node, per_party
+from consensus.common.self_checks.containers import (
+    Bound,
+    LedgerFacts,
+    in_window,
+    inner,
+    per_node,
+    per_party,
+)
 from consensus.messages import NewView, ViewChange
 from consensus.pbft.core import Core
 

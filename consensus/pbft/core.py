@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, ClassVar, Final
 
+from consensus.accountability import sign_guard
 from consensus.checkpoint_state import CheckpointState
 from consensus.common import core as common
-from consensus.common import guard
 from consensus.messages import Request
 from consensus.pbft.evidence import KINDS
 from consensus.pbft.slot import Slot
@@ -34,7 +34,7 @@ GUARDED: Final = frozenset(
 )
 
 
-class SignGuard(guard.SignGuard):
+class SignGuard(sign_guard.SignGuard):
     """PBFT's sign guard: refuses conflicting votes, checkpoints and view changes (rule 24)."""
 
     TYPES: ClassVar = GUARDED

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from consensus.accountability.forensics import Forensics
 from consensus.declaration import Declaration, Place, Shown
-from consensus.forensics import Forensics
 from consensus.messages import ViewChange
 from consensus.pbft.evidence import KINDS
 from consensus.pbft.forensics import blame

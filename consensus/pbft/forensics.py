@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from consensus.forensics import Blame, Decision, Fork
+from consensus.accountability.forensics import Blame, Decision, Fork
 from consensus.messages import NewView, Prepare, PreparedCertificate, PrePrepare, ViewChange
 from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.new_view import select

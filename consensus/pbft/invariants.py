@@ -1,4 +1,4 @@
-"""PBFT's invariants (see ``consensus.common.invariants``), and its durable promises."""
+"""PBFT's invariants (see ``consensus.common.self_checks.invariants``), and its durable promises."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from itertools import islice
 from typing import Final
 
 from consensus.certificates import signed_by_member
-from consensus.common import invariants as common
-from consensus.common.invariants import Timers, signs, support
+from consensus.common.self_checks import invariants as common
+from consensus.common.self_checks.invariants import Timers, signs, support
 from consensus.messages import NULL_DIGEST, Message, NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
 from consensus.pbft.new_view import new_view_is_well_formed, select
@@ -18,8 +18,8 @@ from consensus.pbft.proposing import BATCH, PACE
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL, NEW_VIEW, REQUEST
 from consensus.pbft.view_entrance import PendingNewView
-from consensus.promises import Promises
 from consensus.records import AcceptedRecord
+from consensus.replica_state.promises import Promises
 
 _SLOTS_TRIED: Final = 4
 """The number of slots whose COMMITs are tried as evidence against the replica."""

@@ -11,9 +11,9 @@ from typing import ClassVar, Final
 from consensus.causes import Cause
 from consensus.common import replica
 from consensus.common.catch_up import STATUS
-from consensus.common.containers import Bound, LedgerFacts
 from consensus.common.replica import check_parameters
 from consensus.common.requests import Requests
+from consensus.common.self_checks.containers import Bound, LedgerFacts
 from consensus.common.state_transfer import TRANSFER
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
@@ -43,8 +43,8 @@ from consensus.pbft.timeouts import NEW_VIEW, REQUEST, Timeouts
 from consensus.pbft.view_change import ViewChanger
 from consensus.pbft.view_entrance import Entrance
 from consensus.pbft.waits import waits_for
-from consensus.promises import Promises
 from consensus.protocol import Environment
+from consensus.replica_state.promises import Promises
 from consensus.types import View
 
 __all__ = [

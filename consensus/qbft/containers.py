@@ -1,4 +1,4 @@
-"""The bounds of QBFT's own containers; see ``consensus.common.containers``."""
+"""The bounds of QBFT's own containers; see ``consensus.common.self_checks.containers``."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from consensus.common.containers import Bound, in_window, inner, per_node
+from consensus.common.self_checks.containers import Bound, in_window, inner, per_node
 from consensus.qbft.core import Core
 
 

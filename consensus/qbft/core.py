@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, ClassVar, Final
 
+from consensus.accountability import sign_guard
 from consensus.checkpoint_state import CheckpointState
-from consensus.common import core, guard
+from consensus.common import core
 from consensus.messages import Request
 from consensus.qbft.declaration import proposer_of
 from consensus.qbft.evidence import KINDS
@@ -29,12 +30,12 @@ if TYPE_CHECKING:
     from consensus.qbft.schedule import BlockSchedule
 
 
-class SignGuard(guard.SignGuard):
+class SignGuard(sign_guard.SignGuard):
     """QBFT's sign guard, which also refuses to sign for past heights and rounds (rule 13)."""
 
     TYPES: ClassVar = frozenset({"proposal", "prepare", "commit", "round-change", "checkpoint"})
 
-    def stage(self, key: guard.Key) -> tuple[int, ...]:
+    def stage(self, key: sign_guard.Key) -> tuple[int, ...]:
         """The (epoch, height, round) of ``key``."""
         _, epoch, view, sequence = key
         return epoch, sequence, view

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 import msgspec
 
+from consensus.accountability.forensics import Forensics
 from consensus.declaration import Declaration, Shown
-from consensus.forensics import Forensics
 from consensus.qbft.evidence import KINDS
 from consensus.qbft.forensics import blame
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange, Seals

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from consensus.evidence import (
+from consensus.accountability.evidence import (
     Judge,
     Rules,
     Verdict,

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from consensus.forensics import Blame, Fork
+from consensus.accountability.forensics import Blame, Fork
 from consensus.misbehaviour import Misbehaviour
 from consensus.qbft.evidence import keeps
 from consensus.qbft.messages import Commit, Proposal

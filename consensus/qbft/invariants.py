@@ -1,13 +1,12 @@
-"""QBFT's invariants (see ``consensus.common.invariants``), and its durable promises."""
+"""QBFT's invariants (see ``consensus.common.self_checks.invariants``), and its durable promises."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus.common import invariants as common
-from consensus.common.invariants import Timers, signs, support
+from consensus.common.self_checks import invariants as common
+from consensus.common.self_checks.invariants import Timers, signs, support
 from consensus.messages import Message, Vote
-from consensus.promises import Promises
 from consensus.qbft.agreement import HELD
 from consensus.qbft.core import Core
 from consensus.qbft.height import Height
@@ -15,6 +14,7 @@ from consensus.qbft.messages import RoundChange
 from consensus.qbft.proposing import BLOCK
 from consensus.qbft.rounds import ROUND
 from consensus.qbft.schedule import EMPTY
+from consensus.replica_state.promises import Promises
 
 
 def promises(core: Core) -> Promises:

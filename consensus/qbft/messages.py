@@ -8,8 +8,8 @@ from typing import Any, ClassVar, Final
 import msgspec
 
 from consensus import messages
-from consensus.lazy import lazy
 from consensus.messages import Batch, Certificate, Message, Vote
+from consensus.support.lazy import lazy
 from consensus.types import Digest, Sequence, View
 
 _UNSIGNED: Final = "what no signature covers"

@@ -9,14 +9,13 @@ from msgspec.structs import replace
 
 from consensus.causes import Cause
 from consensus.common import replica
-from consensus.common.containers import Bound, LedgerFacts
 from consensus.common.requests import FORWARD
+from consensus.common.self_checks.containers import Bound, LedgerFacts
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
 from consensus.events import Boot, Executed
 from consensus.idle import Idle
 from consensus.messages import Checkpoint
-from consensus.promises import Promises
 from consensus.protocol import Environment
 from consensus.qbft import containers, invariants
 from consensus.qbft.agreement import HELD, Agreement
@@ -34,6 +33,7 @@ from consensus.qbft.requests import Requests
 from consensus.qbft.rounds import ROUND, Rounds
 from consensus.qbft.schedule import EMPTY, BlockSchedule
 from consensus.qbft.waits import waits_for
+from consensus.replica_state.promises import Promises
 from consensus.types import View
 
 MAX_SAMPLED_INTERVALS: Final = 128

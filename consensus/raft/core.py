@@ -6,10 +6,10 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, Final
 
+from consensus.declaring.opaque import Decision
 from consensus.effects import Deliver, Effect, Milestone, Send, SetTimer
 from consensus.encoding import digest_of
 from consensus.messages import Message, rewritten, signed
-from consensus.opaque import Decision
 from consensus.protocol import Environment
 from consensus.raft.log import Log
 from consensus.raft.messages import Rpc

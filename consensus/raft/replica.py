@@ -7,11 +7,11 @@ from typing import ClassVar, Final
 
 from consensus.common.submitter import RESUBMIT, Submitter
 from consensus.declaration import Declaration
+from consensus.declaring.opaque import OpaqueDeclaration
 from consensus.effects import Effect, SetTimer, TimerKey
 from consensus.events import Boot, Event, Executed, LinkChanged, Receive, TimerFired
 from consensus.idle import Idle
 from consensus.messages import Batch, Message, Request
-from consensus.opaque import OpaqueDeclaration
 from consensus.protocol import Environment
 from consensus.raft import claims
 from consensus.raft.core import ELECTION, Core, Role

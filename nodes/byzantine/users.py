@@ -12,11 +12,11 @@ from typing import Any, ClassVar, Final
 
 import msgspec
 
+from consensus.declaring.external import Packet
 from consensus.effects import Effect, Send, TimerKey
 from consensus.encoding import encode
 from consensus.errors import ReturnedValue
 from consensus.events import Boot, Event
-from consensus.external import Packet
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker, M

@@ -7,7 +7,7 @@ from itertools import count
 
 import msgspec
 
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.real_weeks import StoredWeeks
 from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, parse_hours

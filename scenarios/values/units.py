@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
-from consensus.module_aliases import forward_attributes
+from consensus.support.module_aliases import forward_attributes
 from nodes.ledger.values.records import MAX_HOLD_DAYS
 from scenarios.values.exact import EXACT, NUMBER, number_and_unit, scaled_integer
 from scenarios.values.exact import UnitError as UnitError  # noqa: PLC0414

@@ -7,14 +7,14 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 from chainsim.simulation.swaps import swapped
-from consensus import certificates, evidence
+from consensus import certificates
+from consensus.accountability import evidence
+from consensus.accountability.evidence import Misbehaviour, Rules, Verdict
 from consensus.common import core as common_core
 from consensus.common.checkpoints import Checkpoints
 from consensus.common.membership import Membership
 from consensus.common.requests import Requests
-from consensus.configurations import Configurations
 from consensus.effects import Broadcast, Effect, Send
-from consensus.evidence import Misbehaviour, Rules, Verdict
 from consensus.messages import Checkpoint, Commit, PreparedCertificate
 from consensus.pbft import equivocation, new_view, recovery, timeouts
 from consensus.pbft.catch_up import CatchUp
@@ -22,6 +22,7 @@ from consensus.pbft.core import Core
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_entrance import Entrance
+from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, Sequence
 from nodes.client import Client
 from nodes.validator import Validator

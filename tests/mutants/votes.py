@@ -11,12 +11,12 @@ import consensus.types
 from chainsim.simulation.swaps import swapped
 from consensus import certificates
 from consensus.common.ballot import Ballot
-from consensus.configurations import Configurations
 from consensus.encoding import canonical
 from consensus.messages import Commit, Prepare
 from consensus.pbft.core import SignGuard
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.slot import Phase
+from consensus.replica_state.configurations import Configurations
 from consensus.types import max_faulty
 
 Patch = AbstractContextManager[None]

@@ -25,7 +25,7 @@ def test_committees_come_only_from_a_genesis_or_their_predecessor():
         "consensus/types.py",  # the successors
         "nodes/ledger/genesis.py",
         "scenarios/market/committee.py",  # the genesis, without its keys
-        "consensus/own_leaders.py",  # a sample, of no chain
+        "consensus/declaring/own_leaders.py",  # a sample, of no chain
         # These files are read without their genesis, so they repeat what it says.
         "chainsim/results/history/evidence.py",
         "chainsim/report/replay/observed.py",

@@ -34,7 +34,7 @@ from chainsim.testing.random_scenarios.generator import (
     generate,
     is_overloaded,
 )
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml
 from scenarios.schema import followers, light_observers

@@ -15,6 +15,6 @@
 ``profiles`` selects the bound, the rules and the diagnosis of each protocol.
 """
 
-from consensus.module_aliases import forward_attributes
+from consensus.support.module_aliases import forward_attributes
 
 __getattr__ = forward_attributes(__name__, "progress")

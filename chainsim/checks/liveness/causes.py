@@ -17,7 +17,7 @@ from chainsim.support.text.names import names, shown_node
 from chainsim.support.text.quantities import long_duration, percent, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
-from consensus.leader_timeout import LeaderTimeout, leader_timeout
+from consensus.declaring.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of

@@ -33,7 +33,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, VariantHandled
 from consensus.certificates import signed_by_member
 from consensus.common.core import Core
-from consensus.common.invariants import signs
+from consensus.common.self_checks.invariants import signs
 from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Boot, Event, Receive
 from consensus.messages import Checkpoint, Message, Proposal, Status, Vote

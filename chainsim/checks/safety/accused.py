@@ -5,7 +5,7 @@ from __future__ import annotations
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.trace.records import Accused, NodeChanged, Record, Signed
-from consensus.evidence import verify
+from consensus.accountability.evidence import verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
 

@@ -19,7 +19,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, Reached, Record
 from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.certificates import commit_certificate_is_valid, signed_by_member
-from consensus.external import INVALID_DECISION, PARENT, Packet, decision_text, known_term
+from consensus.declaring.external import INVALID_DECISION, PARENT, Packet, decision_text, known_term
 from consensus.types import Digest, NodeId, Sequence, View
 
 

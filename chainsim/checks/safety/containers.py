@@ -1,6 +1,6 @@
 """The bound of every pool, cache and index in a validator or client (PBFT rule 32).
 
-A replica reports the bounds of its own containers; see ``consensus.common.containers``.
+A replica reports the bounds of its own containers; see ``consensus.common.self_checks.containers``.
 ``tests/unit/checks/test_containers.py`` walks the nodes' objects, and fails for a container that
 has neither a bound nor an exemption.
 """
@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus.common.containers import (
+from consensus.common.core import Core
+from consensus.common.replica import Replica
+from consensus.common.self_checks.containers import (
     Bound,
     LedgerFacts,
     at_most,
@@ -17,8 +19,6 @@ from consensus.common.containers import (
     per_party,
     per_peer,
 )
-from consensus.common.core import Core
-from consensus.common.replica import Replica
 from consensus.parameters import Limits
 from nodes.chain import weight_of
 from nodes.client import LATER_REPLIES, Client

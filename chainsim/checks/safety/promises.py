@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.checks.base import Text, Words
-from consensus.promises import Promises
+from consensus.replica_state.promises import Promises
 
 
 def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[Words]:

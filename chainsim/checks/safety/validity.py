@@ -14,7 +14,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, BlockProperty, Numbers
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.records import Executed, Reached, Record, Submitted
-from consensus.external import INVALID_DECISION
+from consensus.declaring.external import INVALID_DECISION
 from consensus.limits import request_is_bounded
 from consensus.messages import CoSignature, Request
 from consensus.types import Digest

@@ -54,8 +54,8 @@ def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
     from chainsim.protocols.external import ChildFailure
     from chainsim.runs.users_code.users_errors import origin_of
+    from consensus.declaring.external import command_of
     from consensus.errors import IncomparableClaims, ReturnedValue
-    from consensus.external import command_of
 
     if isinstance(error, ChildFailure | IncomparableClaims | ReturnedValue):
         return str(error)

@@ -10,8 +10,8 @@ from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.results.history.evidence import EvidenceFile, judge, read_evidence
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
+from consensus.accountability.evidence import Verdict
 from consensus.crypto import SCHEMES, Scheme
-from consensus.evidence import Verdict
 from consensus.types import Member
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario

@@ -18,7 +18,7 @@ from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, Behaviour
 from scenarios.faults import FAULTS, Fault

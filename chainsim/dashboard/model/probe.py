@@ -12,7 +12,7 @@ import msgspec
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
-from consensus.rejections import Rejection
+from consensus.accountability.rejections import Rejection
 from consensus.types import NodeId
 from nodes.touched import Deeds
 

@@ -39,7 +39,7 @@ from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.service.voters import Voters
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
 from scenarios.schema import LONG_RUN_US, Scenario
 

@@ -12,9 +12,9 @@ from chainsim.runs.assembly.settings import own_tuning, parameters
 from chainsim.support.text.quantities import plural
 from consensus.common.replica import Replica
 from consensus.crypto import Verifier
-from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import Parameters, declaration_of, find_protocol
+from consensus.support.lazy import lazy
 from consensus.types import Committee
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.market.genesis import make_genesis

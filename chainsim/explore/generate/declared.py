@@ -10,7 +10,7 @@ from chainsim.explore.generate.faults.rare_faults import CHANGE_VIEW, DIVERGE, O
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING

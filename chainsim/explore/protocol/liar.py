@@ -22,7 +22,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.lies import NEW_TOKEN, ON_LISTS, Change, Lies, Reading
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from consensus.external import Path
+from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import containers
 from scenarios.support.rng import Stream
 

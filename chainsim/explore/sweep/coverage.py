@@ -27,7 +27,7 @@ from chainsim.trace.records import (
     Sent,
     TimerExpired,
 )
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from nodes.ledger.transactions import BODIES, Transaction, decode
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario

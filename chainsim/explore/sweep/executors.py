@@ -24,7 +24,7 @@ from chainsim.explore.sweep.pools import (
 from chainsim.protocols.external import hash_seed
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.cores import available_cores
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, code_in
 

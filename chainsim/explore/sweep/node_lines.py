@@ -22,7 +22,7 @@ from typing import Any, Final
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
 from chainsim.protocols.external.imports import EXAMPLES
 from chainsim.protocols.external.protocol_code import files_of_class
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol
 
 Classes = tuple[type, ...]

@@ -24,7 +24,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.support.stopping import checkpoint
-from consensus.external import Packet, command_of
+from consensus.declaring.external import Packet, command_of
 from consensus.protocol import is_external
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, declared

@@ -27,7 +27,7 @@ from chainsim.explore.sweep.untried import (
 )
 from chainsim.explore.sweep.worst import Worst
 from chainsim.support.exit_codes import ExitCode, decisive
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.schema import declared
 
 

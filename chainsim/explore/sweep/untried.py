@@ -25,7 +25,7 @@ from chainsim.explore.sweep.shares import suitable
 from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.claims import RULES
 from consensus.declaration import LEADER_ELECTED
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from consensus.protocol import PROTOCOLS
 from consensus.types import max_byzantine
 from nodes.byzantine import is_users

@@ -30,8 +30,8 @@ from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode
 from consensus.events import Event
 from consensus.messages import Message, Status
-from consensus.observers import Observers
 from consensus.records import MutedRecord
+from consensus.replica_state.observers import Observers
 from consensus.types import NodeId
 from nodes.ledger.request_checks.unknown_rules import UnknownRules
 from nodes.repair import Repair, ReplayDiffers

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed.folder import Unusable
 from consensus.certificates import commit_certificate_is_valid, signed_by_member
-from consensus.configurations import Configurations
 from consensus.messages import Batch, CertifiedState
 from consensus.records import EpochRecord, StableRecord
+from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, Digest, NodeId
 from nodes import durable
 from nodes.block import Block, Header

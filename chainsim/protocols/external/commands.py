@@ -17,7 +17,7 @@ from chainsim.protocols.external import wire
 from chainsim.protocols.external.child import Child, ChildFailure
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
-from consensus.external import command_of, name_of
+from consensus.declaring.external import command_of, name_of
 from consensus.protocol import is_external
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting

@@ -20,7 +20,7 @@ import msgspec
 from chainsim.protocols.external import wire
 from chainsim.protocols.external.hints import exact_fields
 from chainsim.protocols.external.values import MARK, Codec, mark_of
-from consensus.external import Path
+from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
 
 Mutable = Iterable[Key] | Mapping[str, Key | Sequence[Key]]

@@ -13,8 +13,8 @@ from chainsim.protocols.external import wire
 from chainsim.protocols.external.commands import name_with
 from chainsim.protocols.external.values import signer_keys
 from consensus.declaration import Declaration
+from consensus.declaring.external import command_of, declaration_in
 from consensus.errors import ConfigurationError
-from consensus.external import command_of, declaration_in
 from consensus.protocol import find_protocol, is_external
 
 HANDLERS: Final = {

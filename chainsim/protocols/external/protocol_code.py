@@ -23,7 +23,7 @@ import msgspec
 from chainsim.protocols.external import ChildFailure, commands
 from chainsim.protocols.external.imported_files import is_edited
 from chainsim.protocols.external.imports import Module, is_users, locate, users_files
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol, import_named
 from scenarios.support import shell
 

@@ -21,10 +21,10 @@ from chainsim.support.text.foreign import harmless
 from consensus import effects as do
 from consensus import events
 from consensus.common.submitter import Submitter
-from consensus.external import LOOPBACK, DiskRecord, Packet, token_of
+from consensus.declaring.external import LOOPBACK, DiskRecord, Packet, token_of
+from consensus.declaring.opaque import Decision
 from consensus.idle import Idle
 from consensus.messages import NULL_BATCH, Batch, Request
-from consensus.opaque import Decision
 from consensus.protocol import Environment
 from consensus.types import NodeId, Sequence, View
 

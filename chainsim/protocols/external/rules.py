@@ -25,9 +25,9 @@ from chainsim.protocols.external import limits, wire
 from chainsim.support.text.foreign import harmless
 from consensus.claims import Rule, Scope
 from consensus.declaration import LEADER_ELECTED
+from consensus.declaring.external import INVALID_DECISION, PARENT
 from consensus.effects import Claim, Milestone
 from consensus.errors import InvalidClaim
-from consensus.external import INVALID_DECISION, PARENT
 from consensus.messages import NULL_DIGEST
 from consensus.types import Digest
 

@@ -13,9 +13,9 @@ from chainsim.protocols.external.child import Child, ChildFailure, difference
 from chainsim.protocols.external.forging import Grammar
 from chainsim.protocols.external.host import ObjectHost
 from chainsim.protocols.external.node_class import allows_skipping
+from consensus.declaring.external import TOKEN, Packet, command_of, packet_type, token_of
 from consensus.effects import Effect
 from consensus.encoding import digest_of
-from consensus.external import TOKEN, Packet, command_of, packet_type, token_of
 from consensus.messages import Batch, Message
 from consensus.protocol import declaration_of
 from consensus.types import Digest, NodeId, Sequence, View

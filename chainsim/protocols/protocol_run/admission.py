@@ -17,7 +17,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from chainsim.protocols.external.values import MARK
-from consensus.external import Path, values_in
+from consensus.declaring.external import Path, values_in
 from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
 
 Ranges = Mapping[str, tuple[int, int]]

@@ -19,7 +19,7 @@ from chainsim.protocols.protocol_run.node_program import NodeProgram
 from chainsim.protocols.protocol_run.pipe_program import PipeProgram
 from chainsim.protocols.protocol_run.process import Process
 from chainsim.protocols.protocol_run.program import Effects, Program
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.schema import Scenario, declared
 from scenarios.tables import schedule_spec as steps
 

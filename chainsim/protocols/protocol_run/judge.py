@@ -15,8 +15,8 @@ from chainsim.checks.safety.validity import Validity
 from chainsim.trace.records import Claimed, InvariantTested, Reached, Record
 from consensus.crypto import FastScheme
 from consensus.declaration import LEADER_ELECTED
+from consensus.declaring.external import INVALID_DECISION, token_of
 from consensus.effects import Claim, Milestone
-from consensus.external import INVALID_DECISION, token_of
 from consensus.messages import NULL_DIGEST
 from consensus.protocol import Parameters
 from scenarios.market.committee import keyless_committee

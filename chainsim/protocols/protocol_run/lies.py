@@ -26,7 +26,7 @@ from chainsim.protocols.protocol_run.admission import keeps_fixed_fields, keeps_
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from consensus.external import TOKEN, Path, values_in
+from consensus.declaring.external import TOKEN, Path, values_in
 from nodes.byzantine.forging.alteration_plan import FAR
 from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
 from nodes.byzantine.forging.forger import Forger, changed_list, changed_number

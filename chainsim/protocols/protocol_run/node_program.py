@@ -23,7 +23,7 @@ from chainsim.protocols.protocol_run.object_port import ObjectPort
 from chainsim.protocols.protocol_run.program import Effects
 from chainsim.protocols.protocol_run.sharing import Packed, packed, unpacked
 from chainsim.support.guard import EndlessHandler, raise_if_stop
-from consensus.external import Path
+from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import Layout
 
 

@@ -12,7 +12,7 @@ from chainsim.protocols.external import commands, wire
 from chainsim.protocols.external.child import Child
 from chainsim.protocols.protocol_run.messages import UNLABELLED, Message
 from chainsim.protocols.protocol_run.program import Effects
-from consensus.external import Path
+from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import Layout
 
 

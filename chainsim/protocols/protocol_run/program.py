@@ -9,7 +9,7 @@ from typing import Any, NoReturn, Protocol
 from chainsim.protocols.external import wire
 from chainsim.protocols.external.forging import Grammar
 from chainsim.protocols.protocol_run.messages import Message
-from consensus.external import Path
+from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import Layout
 
 Effects = Sequence[wire.Effect | Message]

@@ -10,7 +10,7 @@ from chainsim.protocols.protocol_run import journal
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.turns import Turn
 from chainsim.simulation.status import MessageCounts
-from consensus.external import Packet, packet_type
+from consensus.declaring.external import Packet, packet_type
 
 NO_STEP: Final = "no step delivers it"
 """The cause of a message's loss."""

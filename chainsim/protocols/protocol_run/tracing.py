@@ -30,8 +30,8 @@ from chainsim.trace.records import (
     TimerExpired,
     Violation,
 )
+from consensus.declaring.external import NOTE
 from consensus.effects import Milestone
-from consensus.external import NOTE
 
 
 def trace(finished: Finished, recorder: Recorder) -> MessageCounts:

@@ -16,9 +16,9 @@ from chainsim.protocols.protocol_run.routes import NO_STEP, Routes
 from chainsim.protocols.protocol_run.turns import Turn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled, MessageMoved
+from consensus.declaring.external import Packet, packet_type
 from consensus.effects import Effect, Send
 from consensus.events import Receive
-from consensus.external import Packet, packet_type
 
 
 class _Flight(NamedTuple):

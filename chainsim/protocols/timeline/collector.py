@@ -29,8 +29,8 @@ from chainsim.trace.records import (
     NodeChanged,
     Persisted,
 )
+from consensus.declaring.external import Packet
 from consensus.events import Receive
-from consensus.external import Packet
 from consensus.messages import Message, Reply, Request
 
 MAX_SIZE: Final = 1 << 24

@@ -16,7 +16,7 @@ from chainsim.protocols.external.values import source_of
 from consensus import effects as do
 from consensus import events
 from consensus.declaration import LEADER_ELECTED
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from consensus.messages import Batch, Message, Reply, Request
 
 UNSENT: Final = "not sent"

@@ -18,9 +18,9 @@ import msgspec
 
 from chainsim.support.text.foreign import harmless
 from chainsim.trace.records import Handled, MessageMoved, Skipped
+from consensus.declaring.external import Packet
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
-from consensus.external import Packet
 from consensus.messages import Message, Request, Status
 
 BUDGET: Final = 36_000

@@ -45,8 +45,8 @@ from chainsim.trace.records import (
     Worked,
 )
 from consensus.declaration import Declaration
-from consensus.lazy import lazy
 from consensus.protocol import is_withheld, known
+from consensus.support.lazy import lazy
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of
 from scenarios.market.committee import keyless_committee

@@ -18,7 +18,7 @@ from chainsim.results.values.summary import IGNORED
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.parties import labelled
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys

@@ -21,7 +21,7 @@ from chainsim.results.values.summary import (
     Transactions,
     Wait,
 )
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 
 STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 """The steps of an ordered transaction, from a client's first send to f+1 equal replies."""

@@ -37,8 +37,8 @@ from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.moments import Clock, clock_of
-from consensus.lazy import lazy
-from consensus.rejections import Rejection
+from consensus.accountability.rejections import Rejection
+from consensus.support.lazy import lazy
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block

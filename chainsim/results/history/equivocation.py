@@ -8,7 +8,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.results.history.run_history import History
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proposed
-from consensus.evidence import Rules, verify
+from consensus.accountability.evidence import Rules, verify
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId

@@ -18,9 +18,9 @@ from chainsim.results.storage.run_folder import EVIDENCE
 from chainsim.results.values.summary import MisbehaviourLine
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file
+from consensus.accountability.evidence import Rules, Verdict, verify
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
-from consensus.evidence import Rules, Verdict, verify
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of

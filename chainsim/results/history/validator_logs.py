@@ -15,9 +15,9 @@ from chainsim.simulation.world import World
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
+from consensus.accountability.evidence import Rules
+from consensus.accountability.forensics import Findings, Forensics, Log, investigate
 from consensus.crypto import Scheme
-from consensus.evidence import Rules
-from consensus.forensics import Findings, Forensics, Log, investigate
 from consensus.messages import Certificate
 from consensus.protocol import PROTOCOLS
 from consensus.types import Committee, NodeId

@@ -20,7 +20,7 @@ from chainsim.results.values.service.periods import Service
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import WatcherLine
 from chainsim.simulation.status import MessageCounts
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import NodeId
 
 

@@ -58,8 +58,8 @@ from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
+from consensus.accountability.rejections import Rejection
 from consensus.protocol import DEFAULT
-from consensus.rejections import Rejection
 from scenarios.tables.metrics import METRICS
 from scenarios.values.units import PPM
 

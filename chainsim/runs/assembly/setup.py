@@ -21,9 +21,9 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled, InvariantTested, Reached
 from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.external import NOTE
 from consensus.effects import Effect, Milestone, TimerKey
 from consensus.events import Event
-from consensus.external import NOTE
 from consensus.messages import Message
 from consensus.protocol import find_protocol, is_external
 from consensus.types import NodeId, View

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from chainsim.simulation.latency import QUANTILES, model_of
 from chainsim.support.text.quantities import seconds
-from consensus.leader_timeout import leader_timeout
+from consensus.declaring.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size
 from scenarios.schema import Scenario, configured_bound, declared

@@ -19,7 +19,7 @@ from chainsim.results.history.validator_logs import Investigation, Logs
 from chainsim.results.storage.run_folder import FORENSICS
 from chainsim.results.values.fork import Fork
 from chainsim.support.output_files import write_file
-from consensus import forensics
+from consensus.accountability import forensics
 from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour

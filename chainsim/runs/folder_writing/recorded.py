@@ -40,7 +40,7 @@ from chainsim.support.output_files import write_file
 from chainsim.support.stopping import raise_if_terminated
 from chainsim.trace.recorder import Level, Recorder
 from chainsim.trace.unsafe_quorum import unsafe_quorum
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from scenarios.loader import resolved_toml
 from scenarios.market.committee import listed_leaders
 from scenarios.market.genesis import rules_version

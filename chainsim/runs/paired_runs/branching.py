@@ -26,7 +26,7 @@ from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
 from chainsim.runs.paired_runs.child_processes import dump
 from chainsim.simulation.status import Progress
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 from consensus.protocol import declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault

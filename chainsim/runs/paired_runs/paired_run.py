@@ -42,7 +42,7 @@ from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
 from chainsim.support import system
 from chainsim.support.stopping import POLL_S
 from chainsim.support.system.cores import available_cores
-from consensus.external import command_of
+from consensus.declaring.external import command_of
 
 _COUNTERS: Final = Struct("4q")
 """The time, height, view and messages of the baseline, in memory that both processes share."""

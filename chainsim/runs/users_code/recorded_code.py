@@ -7,8 +7,8 @@ from typing import Final, Literal, NamedTuple
 
 from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
 from chainsim.support.exit_codes import Refused
+from consensus.declaring.external import command_of
 from consensus.errors import ConfigurationError
-from consensus.external import command_of
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 

@@ -28,9 +28,9 @@ from chainsim.simulation.mangling import Chooser, Picker
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.trace.records import FaultChanged
-from consensus.cycles import break_cycles
 from consensus.encoding import encode
 from consensus.messages import Message
+from consensus.support.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault

@@ -5,6 +5,6 @@
 ``tcp`` adds the window and the loss recovery of ``congestion``, and loss per segment.
 """
 
-from consensus.module_aliases import forward_attributes
+from consensus.support.module_aliases import forward_attributes
 
 __getattr__ = forward_attributes(__name__, "datagrams")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from chainsim.support.text.quantities import rounded_us, seconds
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.plan.timetable import Timetable, timetable_of

@@ -5,7 +5,7 @@ from typing import Final
 
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
-from consensus.rejections import Rejection
+from consensus.accountability.rejections import Rejection
 
 WORDS: Final[dict[Rejection, tuple[str, str]]] = {
     "not-a-member": ("message", "from a non-member"),

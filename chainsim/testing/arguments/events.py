@@ -14,7 +14,7 @@ from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.trace import records
 from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
 from consensus.declaration import LEADER_ELECTED, Declaration
-from consensus.external import INVALID_DECISION, NOTE, PARENT
+from consensus.declaring.external import INVALID_DECISION, NOTE, PARENT
 from consensus.types import NodeId, Sequence, View
 from scenarios.tables.expect_spec import MILESTONES
 

@@ -14,7 +14,7 @@ from chainsim.simulation.world import World
 from chainsim.support.advisories import Advice, advise
 from chainsim.testing.fault_names import kit_name
 from chainsim.trace.records import FaultChanged, Record
-from consensus.external import known_term
+from consensus.declaring.external import known_term
 from scenarios.schema import Scenario
 
 _NO_HARM: Final = (

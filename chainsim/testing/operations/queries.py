@@ -19,8 +19,8 @@ from chainsim.testing.stepping.messages import MessageRow
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.testing.stepping.transcript import transcript
 from chainsim.trace.records import Record
+from consensus.accountability.rejections import Rejection
 from consensus.protocol import PROTOCOLS
-from consensus.rejections import Rejection
 from consensus.types import quorum_size
 from nodes.block import Block
 from nodes.durable import Found

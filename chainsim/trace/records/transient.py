@@ -11,7 +11,7 @@ from chainsim.trace.records.stored import MessageMoved, Record
 from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import CertifiedState, Message, Proposal
-from consensus.promises import Promises
+from consensus.replica_state.promises import Promises
 from consensus.types import NodeId, Sequence, View
 from nodes.block import Block
 from nodes.ledger.values.receipts import Posting

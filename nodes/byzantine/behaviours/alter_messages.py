@@ -19,8 +19,8 @@ from typing import Any, Final
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Declaration
+from consensus.declaring.external import NOTE, Packet
 from consensus.effects import Effect, Milestone, Send
-from consensus.external import NOTE, Packet
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker

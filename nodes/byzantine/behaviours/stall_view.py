@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from consensus.declaring.external import NOTE, Packet
 from consensus.effects import Broadcast, Effect, Milestone, Send
 from consensus.events import Boot, Event
-from consensus.external import NOTE, Packet
 from consensus.messages import Message, Reply, Request
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from consensus.external import TOKEN, Path, field_at, values_in
+from consensus.declaring.external import TOKEN, Path, field_at, values_in
 from nodes.byzantine.forging.false_certificates import Certificates, Recipe
 
 DEFAULT_RANGE: Final = (-1, 2**31 - 1)

@@ -1,8 +1,8 @@
 """EVIDENCE: records proof that a validator misbehaved, and flags the validator.
 
-``consensus.evidence`` judges the proof, under the committee of its epoch; the ledger keeps all past
-committees. The sender may propose to remove the validator. The proposal is only recorded: the
-removal itself takes a VALIDATOR_UPDATE, like any change of the committee.
+``consensus.accountability.evidence`` judges the proof, under the committee of its epoch; the ledger
+keeps all past committees. The sender may propose to remove the validator. The proposal is only
+recorded: the removal itself takes a VALIDATOR_UPDATE, like any change of the committee.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from consensus.evidence import verify
+from consensus.accountability.evidence import verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, FaultBound
 from nodes.ledger.context import TxContext

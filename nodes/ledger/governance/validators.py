@@ -15,7 +15,7 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
-from consensus.configurations import boundary_after
+from consensus.replica_state.configurations import boundary_after
 from consensus.types import Member, ScheduledChange, quorum_size
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from consensus.encoding import digest_of
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Digest
 
 DVP_EXPIRE: Final = "DVP_EXPIRE"

@@ -7,9 +7,9 @@ import pytest
 import chainsim
 from chainsim.simulation.swaps import swapped
 from chainsim.support.exit_codes import ExitCode
-from consensus.elapsed import Elapsed
 from consensus.pbft.normal_case import NormalCase
 from consensus.protocol import CLOCK_DRIFT_US
+from consensus.support.elapsed import Elapsed
 from tests.simulation.runs import Run
 from tests.unit.cli.printed import told
 

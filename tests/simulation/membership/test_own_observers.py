@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from consensus.observers import Observers
 from consensus.pbft.replica import Replica
+from consensus.replica_state.observers import Observers
 
 pytestmark = pytest.mark.slow
 

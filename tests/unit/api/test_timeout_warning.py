@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.api import loading
-from consensus.leader_timeout import LeaderTimeout
+from consensus.declaring.leader_timeout import LeaderTimeout
 
 SCENARIO = """
 name = "case"

@@ -11,7 +11,7 @@ from chainsim.checks.safety.promises import broken
 from chainsim.simulation.devices.disk import Disk, Survival
 from chainsim.simulation.promise_log import PromiseLog
 from consensus.effects import Persist
-from consensus.promises import Promises
+from consensus.replica_state.promises import Promises
 
 BEFORE = Promises(
     epoch=1,

@@ -5,11 +5,12 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from consensus.common import catch_up, invariants
+from consensus.common import catch_up
 from consensus.common.back_off import BackOff
 from consensus.common.block_feed import BlockFeed
 from consensus.common.leases import Leases
 from consensus.common.requests import Requests
+from consensus.common.self_checks import invariants
 from consensus.common.state_transfer import StateTransfer
 from consensus.pbft import evidence
 from consensus.pbft import invariants as pbft

@@ -9,7 +9,7 @@ from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.protocols.external import commands, wire
-from consensus.external import command_of, declaration_in
+from consensus.declaring.external import command_of, declaration_in
 from scenarios.loader import load
 
 pytestmark = pytest.mark.slow

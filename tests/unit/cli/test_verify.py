@@ -11,8 +11,8 @@ import pytest
 
 from chainsim.results.history.evidence import EvidenceFile, Malformed, judge, read_evidence
 from chainsim.runs.folder_writing.recorded import run_recorded
+from consensus.accountability.evidence import Verdict
 from consensus.crypto import SCHEMES, Ed25519Scheme
-from consensus.evidence import Verdict
 from consensus.messages import signed
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Member

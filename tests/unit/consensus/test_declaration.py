@@ -10,9 +10,9 @@ from chainsim.testing import cluster
 from chainsim.testing.errors import WrongUse
 from chainsim.trace.records import Signed
 from consensus.declaration import Declaration
+from consensus.declaring.external import name_of
 from consensus.encoding import encode
 from consensus.errors import ConfigurationError
-from consensus.external import name_of
 from consensus.messages import NULL_BATCH, Batch, CertifiedBatch, Commit, Message, read
 from consensus.protocol import find_protocol
 

@@ -10,8 +10,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from consensus.crypto import Ed25519Scheme, FastScheme
+from consensus.declaring.external import field_at
 from consensus.encoding import canonical, digest_of, encode
-from consensus.external import field_at
 from consensus.messages import (
     MESSAGE_TYPES,
     NULL_BATCH,

@@ -22,8 +22,8 @@ from chainsim.protocols.external import commands
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.testing import cluster
 from consensus.declaration import Declaration
+from consensus.declaring.external import declaration_in, name_of
 from consensus.effects import Deliver, Milestone
-from consensus.external import declaration_in, name_of
 from consensus.pbft.replica import Replica
 from consensus.types import Committee, Member
 from scenarios.faults.membership import LASTING

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from consensus.evidence import Rules, public_rules
+from consensus.accountability.evidence import Rules, public_rules
 from consensus.messages import (
     NULL_DIGEST,
     Batch,

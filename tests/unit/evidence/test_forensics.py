@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from consensus.evidence import Rules, verify
-from consensus.forensics import Findings, Log, investigate
+from consensus.accountability.evidence import Rules, verify
+from consensus.accountability.forensics import Findings, Log, investigate
 from consensus.messages import (
     NULL_DIGEST,
     Batch,

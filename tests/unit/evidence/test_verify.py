@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 from chainsim.results.history.evidence import EvidenceFile, Origin, evidence_file, judge
+from consensus.accountability.evidence import public_rules, verify
 from consensus.crypto import FastScheme, Scheme, Verifier
-from consensus.evidence import public_rules, verify
 from consensus.messages import (
     Batch,
     Checkpoint,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus.forensics import Findings
+from consensus.accountability.forensics import Findings
 from consensus.types import max_faulty
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim

@@ -9,7 +9,6 @@ import msgspec
 from msgspec.structs import replace
 
 from consensus.checkpoint_state import CheckpointState
-from consensus.configurations import Configurations
 from consensus.crypto import FastScheme
 from consensus.effects import Broadcast, Effect, Milestone, Send
 from consensus.encoding import encode
@@ -25,6 +24,7 @@ from consensus.messages import (
     StateProof,
     signed,
 )
+from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, Member
 from nodes.block import Block, Header
 from nodes.effects import BalanceProven, BlocksProven, ReceiptProven

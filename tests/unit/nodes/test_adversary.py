@@ -8,7 +8,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused
 from consensus.crypto import Signer, Verifier
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from consensus.messages import Commit
 from consensus.types import Committee, Member
 from nodes.byzantine import (

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
+from consensus.declaring.external import Packet
 from consensus.effects import Send
-from consensus.external import Packet
 from nodes.byzantine.attacker import Attacker, Options
 from nodes.byzantine.behaviours.alter_messages import AlterMessages
 from scenarios.support.rng import Stream

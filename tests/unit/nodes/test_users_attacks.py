@@ -4,9 +4,9 @@ import msgspec
 import pytest
 
 from chainsim import Attack
+from consensus.declaring.external import Packet
 from consensus.effects import Broadcast, Send
 from consensus.events import Boot, Receive
-from consensus.external import Packet
 from consensus.messages import Commit, Prepare
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options

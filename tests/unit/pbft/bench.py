@@ -14,7 +14,6 @@ import msgspec
 
 import nodes.host
 from consensus.checkpoint_state import CheckpointState
-from consensus.configurations import boundary_after
 from consensus.crypto import FastScheme, Signer
 from consensus.effects import (
     Area,
@@ -35,6 +34,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.replica import Replica
 from consensus.protocol import Environment, Parameters
 from consensus.records import ExecutedBlock
+from consensus.replica_state.configurations import boundary_after
 from consensus.types import ZERO_DIGEST, Committee, Member, ScheduledChange
 from nodes.mempool import Mempool
 from nodes.wal import FileId, Mark, frame, new_file, read

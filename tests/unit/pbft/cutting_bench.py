@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus.common.guard import statement
+from consensus.accountability.sign_guard import statement
 from consensus.effects import Effect, Persist
 from consensus.encoding import encode
 from consensus.messages import Message

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from consensus.common.containers import Bound, LedgerFacts, in_window
+from consensus.common.self_checks.containers import Bound, LedgerFacts, in_window
 from tests.unit.pbft.bench import Bench
 
 LEDGER = LedgerFacts(is_party=lambda _id: True, is_executed=lambda _id, _number: False)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from consensus.evidence import public_rules, verify
-from consensus.forensics import Decision, Fork
+from consensus.accountability.evidence import public_rules, verify
+from consensus.accountability.forensics import Decision, Fork
 from consensus.messages import (
     NULL_DIGEST,
     Batch,

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.common.ballot import Ballot
-from consensus.common.invariants import invalid
+from consensus.common.self_checks.invariants import invalid
 from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare, signed
 from consensus.pbft.invariants import violations
 from consensus.pbft.view_entrance import PendingNewView

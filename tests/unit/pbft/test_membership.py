@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from consensus.configurations import boundary_after
 from consensus.events import Boot
 from consensus.messages import (
     Checkpoint,
@@ -19,6 +18,7 @@ from consensus.messages import (
     ViewChange,
     signed,
 )
+from consensus.replica_state.configurations import boundary_after
 from consensus.types import Committee, Member
 from tests.unit.pbft.bench import CHAIN, Bench
 from tests.unit.pbft.epochs import old, order

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import pytest
 
-from consensus.common.guard import statement
+from consensus.accountability.sign_guard import statement
 from consensus.effects import Effect
 from consensus.messages import Message
 from consensus.pbft.core import GUARDED

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from consensus.evidence import Verdict, public_rules, verify
-from consensus.forensics import Log, investigate
+from consensus.accountability.evidence import Verdict, public_rules, verify
+from consensus.accountability.forensics import Log, investigate
 from consensus.messages import Message
 from consensus.misbehaviour import Misbehaviour
 from consensus.qbft.declaration import QBFT

@@ -7,10 +7,10 @@ from msgspec.structs import replace
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.submitter import BATCH, RESUBMIT
+from consensus.declaring.opaque import Decision
 from consensus.events import LinkChanged, Receive
 from consensus.limits import MAX_OPERATION_BYTES
 from consensus.messages import NULL_BATCH, Batch, Request, signed
-from consensus.opaque import Decision
 from consensus.raft import leader as leading
 from consensus.raft.log import Entry
 from consensus.raft.messages import AppendEntries, AppendReply

@@ -8,8 +8,8 @@ import pytest
 
 from chainsim.simulation.devices.clock import Clock, Pace
 from consensus.effects import Effect, SetTimer
-from consensus.elapsed import Elapsed
 from consensus.events import TimerFired
+from consensus.support.elapsed import Elapsed
 from scenarios.faults import Fault
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.process import Crash

@@ -12,8 +12,8 @@ from msgspec import json
 from chainsim.checks.liveness.facts.messages import kind_of
 from chainsim.checks.stall_facts import Conflict
 from chainsim.trace.activity import Step
+from consensus.declaring.external import Packet
 from consensus.effects import Claim, Send
-from consensus.external import Packet
 from consensus.types import NodeId
 
 SLOT: Final = re.compile(r"(/|(?<![A-Za-z])[0-9]).*")

@@ -27,9 +27,9 @@ from chainsim.trace.activity import Activity, Step
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Skipped, TimerExpired
 from consensus.declaration import LEADER_ELECTED
+from consensus.declaring.external import NOTE, token_of
 from consensus.effects import Milestone, Send
 from consensus.events import Boot
-from consensus.external import NOTE, token_of
 from consensus.types import NodeId
 
 Requests = set[tuple[str, int]]

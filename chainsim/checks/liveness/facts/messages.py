@@ -14,9 +14,9 @@ from msgspec.structs import asdict
 from chainsim.checks.stall_facts import LastMessage, Nodes, OngoingKind, StoppedKind
 from chainsim.support.text.outline import cut, outline
 from chainsim.trace.activity import Step
+from consensus.declaring.external import LOOPBACK, TOKEN, Packet
 from consensus.effects import AwaitSync, Broadcast, Send, SetTimer, TimerKey
 from consensus.events import Receive, TimerFired
-from consensus.external import LOOPBACK, TOKEN, Packet
 from consensus.messages import Message, Reply, Request
 from consensus.types import NodeId
 

@@ -12,9 +12,9 @@ from chainsim.checks.liveness.facts.messages import kind_of
 from chainsim.checks.stall_facts import TimerFacts, TimerState, Trend
 from chainsim.trace.activity import Step
 from consensus.common.submitter import BATCH, RESUBMIT
+from consensus.declaring.external import LOOPBACK
 from consensus.effects import AwaitSync, Broadcast, CancelTimer, Send, SetTimer, TimerKey
 from consensus.events import Boot, Event, Receive, TimerFired
-from consensus.external import LOOPBACK
 from consensus.messages import Message, Reply, Request
 
 HOST_TIMERS: Final[dict[TimerKey, str]] = {

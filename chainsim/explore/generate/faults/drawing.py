@@ -13,7 +13,7 @@ from chainsim.explore.generate.faults import reconfiguration
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from consensus.declaration import Declaration
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from consensus.messages import Checkpoint, Status
 from scenarios.faults import FAULTS, Fault
 from scenarios.support.rng import PPM

@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from consensus.accountability.evidence import Rules, verify
 from consensus.declaration import Declaration, Opens
 from consensus.encoding import digest_of, encode
-from consensus.evidence import Rules, verify
 from consensus.messages import Checkpoint, Message, PreparedCertificate, ViewChange, signed
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, NodeId

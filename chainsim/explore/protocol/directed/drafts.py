@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.protocols.external.forging import KIND_FIELDS
 from chainsim.protocols.external.values import COLLECTIONS, MARK
-from consensus.external import Path, field_at
+from consensus.declaring.external import Path, field_at
 from nodes.byzantine.forging.signed_parts import Key, Layout, parts
 
 MAX_DEPTH: Final = 5

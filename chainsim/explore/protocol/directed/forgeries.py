@@ -36,7 +36,7 @@ from chainsim.protocols.protocol_run.admission import signed_as
 from chainsim.protocols.protocol_run.lies import own_token
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from consensus.external import field_at
+from consensus.declaring.external import field_at
 from nodes.byzantine.forging.signed_parts import parts
 
 RIVAL_PERCENT: Final = 60

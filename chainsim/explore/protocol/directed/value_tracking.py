@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.lies import Lies, own_token
 from chainsim.protocols.protocol_run.messages import Message
-from consensus.external import TOKEN
+from consensus.declaring.external import TOKEN
 from nodes.byzantine.forging.signed_parts import parts
 
 MIN_ID_LENGTH: Final = 6

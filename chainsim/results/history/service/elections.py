@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history.run_history import History
 from chainsim.results.values.service.reasons import Reason
-from consensus.leader_timeout import leader_timeout
+from consensus.declaring.leader_timeout import leader_timeout
 from scenarios.faults import traits_of
 from scenarios.faults.clock import ClockFault
 

@@ -20,7 +20,7 @@ from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.summary import ExpectationLine, Shown
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Committee
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt

@@ -28,7 +28,7 @@ from chainsim.results.tables.requests.machine_waits import MachineWaits
 from chainsim.results.tables.requests.sequence import set_starts
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Leftover, Seat

@@ -51,7 +51,7 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.window import ends_with_duration
 from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
-from consensus.lazy import lazy
+from consensus.support.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
 from scenarios.plan.openings import hours_of, real_weeks_of

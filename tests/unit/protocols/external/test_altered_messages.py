@@ -18,7 +18,7 @@ from chainsim.protocols.external.session import Session
 from chainsim.protocols.timeline import view
 from chainsim.protocols.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from nodes.byzantine import Options
 from nodes.byzantine.forging.alteration_plan import Plan
 from scenarios.errors import ScenarioErrors

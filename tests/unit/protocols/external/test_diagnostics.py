@@ -25,7 +25,7 @@ from chainsim.support import wall_clock
 from chainsim.support.stopping import Abandoned
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
-from consensus.external import MAX_SHOWN, Packet
+from consensus.declaring.external import MAX_SHOWN, Packet
 from scenarios.loader import load, load_text
 from tests.unit.protocols.external.support import (
     RESTART,

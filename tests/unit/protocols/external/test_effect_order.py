@@ -11,7 +11,7 @@ import pytest
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.protocols.external import commands, setting
 from chainsim.trace.records import MessageMoved
-from consensus.external import Packet
+from consensus.declaring.external import Packet
 from scenarios.loader import load
 
 pytestmark = pytest.mark.slow

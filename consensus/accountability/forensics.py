@@ -7,7 +7,8 @@ logs then convict at least f+1 Byzantine validators, and never an honest one (af
 If both batches were decided in one view, the two quorums share at least 2Q - n > f signers, all
 guilty. Forks across views need the protocol's own ``Forensics``.
 
-All functions are pure, and ``consensus.evidence`` can verify each finding on its own.
+All functions are pure, and ``consensus.accountability.evidence`` can verify each finding on its
+own.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from typing import Any
 
 import msgspec
 
-from consensus.evidence import Rules, verify
+from consensus.accountability.evidence import Rules, verify
 from consensus.messages import Certificate, Vote
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Digest, NodeId, Sequence, View

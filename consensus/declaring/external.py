@@ -17,10 +17,10 @@ from typing import Any, ClassVar, Final, Literal, cast
 import msgspec
 
 from consensus.declaration import Declaration
+from consensus.declaring.opaque import OpaqueDeclaration
 from consensus.encoding import encode
-from consensus.lazy import lazy
 from consensus.messages import NULL_DIGEST, Message, Reply, Request
-from consensus.opaque import OpaqueDeclaration
+from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 PREFIX: Final = "exec:"

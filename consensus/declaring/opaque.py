@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Contacts, Declaration
-from consensus.lazy import lazy
 from consensus.messages import Certificate, Message, Vote
+from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, View
 
 

@@ -14,18 +14,18 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from consensus.accountability.evidence import Rules, verify
 from consensus.certificates import mask_to_bytes
 from consensus.common.ballot import Ballot
 from consensus.common.catch_up import STATUS
 from consensus.common.core import Core
-from consensus.common.rehearsals import wrong_answers
 from consensus.common.requests import FORWARD
+from consensus.common.self_checks.rehearsals import wrong_answers
 from consensus.common.state_transfer import TRANSFER
 from consensus.effects import Broadcast, Effect, Send, SetTimer, SupplyBlocks, TimerKey
-from consensus.evidence import Rules, verify
 from consensus.messages import Message, Proposal, SlotStatus, StateProof, Status
 from consensus.misbehaviour import Misbehaviour
-from consensus.promises import Promises
+from consensus.replica_state.promises import Promises
 from consensus.types import Digest
 
 Timers = Collection[TimerKey]

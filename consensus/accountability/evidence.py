@@ -15,8 +15,8 @@ from functools import partial
 
 import msgspec
 
+from consensus.accountability.sign_guard import guard_key, statement
 from consensus.certificates import Authentic, signed_by_member, stable_proof_is_valid
-from consensus.common.guard import guard_key, statement
 from consensus.crypto import Verifier
 from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.messages.common import uncovered_in

@@ -1,0 +1,1 @@
+"""Completes the declaration of a protocol, and judges a protocol's settings by it."""

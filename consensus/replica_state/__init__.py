@@ -1,0 +1,1 @@
+"""The values that a replica keeps: known committees, observers, and its promises."""

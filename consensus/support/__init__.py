@@ -1,0 +1,1 @@
+"""Helpers for Python itself, which contain no rule of any protocol."""
