@@ -9,10 +9,10 @@ import msgspec
 from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
-from scenarios.converting.stage import FAMILIES
 from scenarios.errors import join
 from scenarios.files.options import FileTable
-from scenarios.reading.extension import BY_ID
+from scenarios.loading.stage1_read.extension import BY_ID
+from scenarios.loading.stage2_convert.stage import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions

@@ -16,25 +16,25 @@ from pathlib import Path
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios.checking.stage import Checked, Valid, accept, check
-from scenarios.converting import older_schemas
-from scenarios.converting.stage import convert, expand
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
+from scenarios.loading.stage1_read.saved_by import is_saved, states_defaults
+from scenarios.loading.stage1_read.sources import Source, read_text
+from scenarios.loading.stage1_read.stage import LoadRequest, read_file
+from scenarios.loading.stage2_convert import older_schemas
+from scenarios.loading.stage2_convert.stage import convert, expand
+from scenarios.loading.stage3_check.stage import Checked, Valid, accept, check
+from scenarios.loading.stage4_warn.stage import warn
+from scenarios.loading.user_notation.scenario_toml import brief_toml, resolved_toml
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.plan import needed_days
-from scenarios.reading.saved_by import is_saved, states_defaults
-from scenarios.reading.sources import Source, read_text
-from scenarios.reading.stage import LoadRequest, read_file
-from scenarios.rewriting.scenario_toml import brief_toml, resolved_toml
 from scenarios.schema import Scenario, declared
 from scenarios.support.data_files import shipped, shipped_text
 from scenarios.syntax.overrides import apply, parse_setting
 from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.meanings import Meanings
-from scenarios.warning.stage import warn
 
 __all__ = [
     "ScenarioError",

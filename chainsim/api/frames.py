@@ -8,7 +8,7 @@ import io
 from decimal import Decimal
 from typing import Any
 
-from scenarios.files.sheets import typed
+from scenarios.files.decoding.sheets import typed
 
 
 def as_csv(frame: Any) -> str:

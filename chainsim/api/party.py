@@ -22,7 +22,7 @@ from chainsim.processes.deployed.turns import NoTurn, turns_of
 from chainsim.support.advisories import warn
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from chainsim.support.text.hints import GivesHints, refuse_unknown
-from scenarios.rewriting.verb_amounts import amounts_of, plain_amount
+from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names

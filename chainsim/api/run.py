@@ -33,7 +33,7 @@ from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
-from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 
 

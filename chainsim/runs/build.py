@@ -41,11 +41,11 @@ from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
+from scenarios.loading.cross_field_rules.fault_budget import clocks_apart
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario, seats
-from scenarios.validation.fault_budget import clocks_apart
 from scenarios.workload.base import Submission
 
 EXTERNAL_CHUNK: Final = 64

@@ -48,9 +48,9 @@ from chainsim.testing.parties.party import Controls, PartySession, SimulatedPart
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction
 from scenarios.loader import resolved_toml
+from scenarios.loading.cross_field_rules.sites import entry_node_problems
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
-from scenarios.validation.sites import entry_node_problems
 from scenarios.values.units import show_duration
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS

@@ -3,10 +3,10 @@
 To add a fault:
 
 1. Write a subclass of ``Fault`` with ``tag="KIND"`` in the module of its family, and add it to that
-   module's ``FAMILY``. Give it a line in ``EXAMPLES`` in ``scenarios.reading.fault_line``. If it
-   affects a run before it begins, say so in ``chainsim.runs.paired_runs.branching``. Set ``STEADY``
-   only if it neither counts, collects nor draws on an idle network, because idle time is then
-   skipped.
+   module's ``FAMILY``. Give it a line in ``EXAMPLES`` in
+   ``scenarios.loading.stage1_read.fault_line``. If it affects a run before it begins, say so in
+   ``chainsim.runs.paired_runs.branching``. Set ``STEADY`` only if it neither counts, collects nor
+   draws on an idle network, because idle time is then skipped.
 2. Let ``primitives()`` return its basic actions. If none fits, add one to ``primitives``, carry it
    out in ``chainsim.simulation.faults``, and count its effects in the fault's ``Touched``.
 3. Add its generator to ``DRAWERS`` in ``chainsim.explore.generate.faults.drawing``, or a reason to

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import Units
 from scenarios.files import names, table
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.directory import Directory
 from scenarios.files.formats import written
 from scenarios.files.header import Column, find
@@ -27,7 +28,6 @@ from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.quotes import BASES, PERCENT, factor_of, unknown_word
 from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw

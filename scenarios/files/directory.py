@@ -29,7 +29,7 @@ from typing import Any, Final
 
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted
-from scenarios.files.sheets import FileError, Remedy
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import shipped_cities, spellings
 from scenarios.support.short_lists import MAX_LISTED

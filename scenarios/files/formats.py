@@ -16,10 +16,10 @@ from typing import Final, Literal, get_args
 import msgspec
 
 from scenarios.errors import WithRemedy
-from scenarios.files.extent import CURRENCY_SIGNS
+from scenarios.files.decoding.extent import CURRENCY_SIGNS
+from scenarios.files.decoding.sheets import MAX_TEXT
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.locales.moments import without_weekday, worded_dates
-from scenarios.files.sheets import MAX_TEXT
 
 DecimalMark = Literal[".", ","]
 DateOrder = Literal["day-first", "month-first", "year-first"]

@@ -10,8 +10,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios.files.line_ends import with_line_feeds
-from scenarios.files.sheets import (
+from scenarios.files.decoding.line_ends import with_line_feeds
+from scenarios.files.decoding.sheets import (
     END_OF_FILE,
     MAX_TEXT,
     WORKBOOK,

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from scenarios.files import matrix, names, table
 from scenarios.files.bids import bids
 from scenarios.files.calendars.holidays import Days, holidays
+from scenarios.files.decoding.sheets import Sheet
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balances import balances
 from scenarios.files.holdings.opening_metal import refusing_metal
@@ -28,7 +29,6 @@ from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.weights import Weights, weight_words
 from scenarios.files.records import NIL, CellEntry, Record, Table
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import Sheet
 from scenarios.files.unused import account_for
 from scenarios.workload.bodies import from_cells
 

@@ -26,6 +26,15 @@ from msgspec.structs import replace
 
 from scenarios.errors import MAX_LISTED
 from scenarios.files import table
+from scenarios.files.decoding.sheets import (
+    MAX_COLUMNS,
+    Cell,
+    FileError,
+    Remedy,
+    Sheet,
+    SheetRow,
+    words,
+)
 from scenarios.files.formats import written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
 from scenarios.files.headerless import bare_sheet, kind_of
@@ -33,7 +42,6 @@ from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLin
 from scenarios.files.quantities.title_units import doubt_titles
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted, skipping
-from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Sheet, SheetRow, words
 from scenarios.files.unused import account_for
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw

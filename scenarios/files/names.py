@@ -9,6 +9,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from scenarios.errors import did_you_mean, quoted, typing_hint
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
 from scenarios.files.locales.cldr import Codes
@@ -16,7 +17,6 @@ from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.records import ERRORS, CellEntry, Table
-from scenarios.files.sheets import FileError, Remedy
 from scenarios.support.short_lists import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
 from scenarios.values.money import CURRENCIES

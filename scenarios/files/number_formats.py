@@ -13,10 +13,10 @@ from locale import windows_locale
 from operator import add
 from typing import Final
 
+from scenarios.files.decoding.sheets import words
 from scenarios.files.formats import plain_sign, stray_symbol
 from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.quantities.money_words import MoneyUnit, is_unit, unit_of
-from scenarios.files.sheets import words
 
 _SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')
 _CONDITION: Final = re.compile(r"\[([<=>]+) ?(-?[0-9]*\.?[0-9]+)\]")

@@ -14,10 +14,10 @@ from msgspec.structs import asdict, replace
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, Weekend
 from nodes.ledger.conventions.currencies import CURRENCIES
 from scenarios.files.advice import merged, with_stated_units
+from scenarios.files.decoding.sheets import FileError, Remedy, header_key
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.locales.cldr import Codes
-from scenarios.files.sheets import FileError, Remedy, header_key
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
 from scenarios.syntax.earlier_amounts import EarlierReading

@@ -15,10 +15,10 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from scenarios.files.advice import assignments, merged
+from scenarios.files.decoding.sheets import FileError, Sheet
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading, answered
 from scenarios.files.references import FRAME
 from scenarios.files.remedies import explained
-from scenarios.files.sheets import FileError, Sheet
 from scenarios.files.summary import FileSummary
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.toml_writer import inline

@@ -10,7 +10,8 @@ from typing import Final
 
 import msgspec
 
-from scenarios.files.extent import UNCALCULATED
+from scenarios.files.decoding.extent import UNCALCULATED
+from scenarios.files.decoding.sheets import Cell, FileError, Remedy, SheetRow
 from scenarios.files.formats import (
     SIX_DIGITS,
     AmbiguousMark,
@@ -25,7 +26,6 @@ from scenarios.files.formats import (
 from scenarios.files.locales.cldr import Codes, signs_of
 from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
-from scenarios.files.sheets import Cell, FileError, Remedy, SheetRow
 
 SECTION: Final = "section"
 """The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 
 from scenarios.files.advice import Advice
 from scenarios.files.date_doubts import doubt_dates
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
-from scenarios.files.sheets import FileError, Remedy
 from scenarios.support.short_lists import listed
 
 T = TypeVar("T")

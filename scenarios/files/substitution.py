@@ -24,18 +24,18 @@ from scenarios.files.advice import Advice
 from scenarios.files.calendars.countries import named_holidays
 from scenarios.files.calendars.icalendar import ICALENDAR, MAX_LINES, from_icalendar
 from scenarios.files.calendars.weekends import Weekends
+from scenarios.files.decoding.line_ends import unfolded
+from scenarios.files.decoding.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.directory import Directory
 from scenarios.files.header import SAMPLED_ROWS
 from scenarios.files.headerless import refuse_fixed_width
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
-from scenarios.files.line_ends import unfolded
 from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled, settle_proposals
 from scenarios.files.references import Located, is_country_or_market, is_reference
 from scenarios.files.remedies import explained, skipping
-from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report, Shift
 from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START

@@ -16,12 +16,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.absent_values import apply_nil_names, warn_of_unused_defaults
-from scenarios.files.double_counting import doubt_double_counting
-from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
-from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
-from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
-from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
-from scenarios.files.sheets import (
+from scenarios.files.decoding.sheets import (
     MAX_ROWS,
     Cell,
     FileError,
@@ -33,7 +28,12 @@ from scenarios.files.sheets import (
     too_large,
     words,
 )
-from scenarios.files.totals import Doubts, question_sum, without_totals
+from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
+from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
+from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
+from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
+from scenarios.files.row_totals.double_counting import doubt_double_counting
+from scenarios.files.row_totals.totals import Doubts, question_sum, without_totals
 from scenarios.support.short_lists import listed
 
 MAX_REMARK: Final = 5_000

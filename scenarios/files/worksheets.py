@@ -8,11 +8,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.headerless import kind_of, with_header
 from scenarios.files.kinds import Content
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.remedies import abridged
-from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 from scenarios.syntax.toml_writer import inline

@@ -1,8 +1,8 @@
 """Parses and formats amounts of currencies, tokens and series exactly, without floats.
 
-``scenarios.rewriting.notation`` rewrites dates, face values and amounts of tokens before they
-are parsed. A loaded scenario counts a token in minor units, so only code that reads or writes text
-for people passes ``decimals``.
+``scenarios.loading.user_notation.notation`` rewrites dates, face values and amounts of tokens
+before they are parsed. A loaded scenario counts a token in minor units, so only code that reads or
+writes text for people passes ``decimals``.
 """
 
 from __future__ import annotations

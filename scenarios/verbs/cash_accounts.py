@@ -12,9 +12,9 @@ cash then uses the first of these that applies:
 4. The usual account. If it can't pay for a purchase and the named one can, the run uses that
    (``chainsim.simulation.dispatch.purchases``), unless the verb expects a refusal.
 
-Rules 2 to 4 are a guess, of which ``scenarios.warning.cash_guesses`` warns. **It is frozen.**
-Released files depend on each of its answers, and both earlier changes broke some of them. Don't
-refine it: a file for which it is wrong states its accounts.
+Rules 2 to 4 are a guess, of which ``scenarios.loading.stage4_warn.cash_guesses`` warns. **It is
+frozen.** Released files depend on each of its answers, and both earlier changes broke some of them.
+Don't refine it: a file for which it is wrong states its accounts.
 """
 
 from __future__ import annotations

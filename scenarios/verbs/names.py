@@ -164,7 +164,8 @@ class Names:
         return all(id_ == usual and id_ in self._new_accounts for id_ in self._owned[party])
 
     def money(self, text: str, field: str) -> Money:
-        """An amount in plain notation; ``scenarios.rewriting.verb_amounts`` rewrites the others."""
+        """An amount in plain notation; ``scenarios.loading.user_notation.verb_amounts`` rewrites
+        the others."""
         try:
             amount = resolve_amount(text, self.tokens, self.units)
         except UnitError as error:

@@ -2,9 +2,9 @@
 
 Start at ``base``, and then read ``transfers``. ``scenarios.plan.submissions`` collects each
 workload's ``submissions()``, and ``chainsim.simulation.dispatch`` sends them. Loading has by then
-expanded repeated auctions (``scenarios.programmes``). With opening hours, it counts the default
-times of ``coupons``, ``offer`` and ``onboarding`` from the opening
-(``scenarios.rewriting.default_times``).
+expanded repeated auctions (``scenarios.loading.programmes``). With opening hours, it counts the
+default times of ``coupons``, ``offer`` and ``onboarding`` from the opening
+(``scenarios.loading.user_notation.default_times``).
 
 To add a workload:
 

@@ -20,12 +20,12 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
+from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.places.cities import city_matrix
 from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
-from scenarios.validation.latencies import largest_round_trip_us
-from scenarios.validation.rules import problems
 from scenarios.values.units import UNITS, UnitError
 from scenarios.workload.transfers import Transfers
 from tests.properties.figure_relations import FIGURE_RELATIONS, applies, differences, same_elections

@@ -71,7 +71,7 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     from chainsim.runs.folder_writing.recorded import Played
     from chainsim.simulation.scheduler import gc_disabled
     from chainsim.trace.recorder import Recorder
-    from scenarios.reading.by_hand import SANDBOX
+    from scenarios.loading.stage1_read.by_hand import SANDBOX
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with gc_disabled():

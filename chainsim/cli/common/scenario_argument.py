@@ -41,7 +41,7 @@ def load(
     Without it, only the warnings that concern the run are printed.
     """
     from chainsim.api import loading
-    from scenarios.reading.by_hand import Note
+    from scenarios.loading.stage1_read.by_hand import Note
 
     own_protocol.allow_local_imports()
     if to_run:

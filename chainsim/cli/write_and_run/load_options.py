@@ -14,8 +14,8 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transactions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.converting.load_options import MIN_US, first_load, rate_with_unit
-from scenarios.reading.by_hand import DURATION, FAULT, RATE
+from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, RATE
+from scenarios.loading.stage2_convert.load_options import MIN_US, first_load, rate_with_unit
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import show_duration

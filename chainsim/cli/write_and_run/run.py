@@ -189,7 +189,7 @@ def command(
     from chainsim.api.junit import of_run
     from chainsim.cli.common.junit_file import collecting
     from chainsim.cli.write_and_run import batch, by_hand, load_options
-    from scenarios.reading.by_hand import LIMIT, OPEN_ENDED, SANDBOX
+    from scenarios.loading.stage1_read.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
@@ -318,7 +318,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     from chainsim.cli.common.progress import estimating, watching
     from chainsim.cli.write_and_run import load_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
-    from scenarios.converting.load_options import load_end_us
+    from scenarios.loading.stage2_convert.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)

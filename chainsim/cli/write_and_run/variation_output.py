@@ -26,7 +26,7 @@ from chainsim.studies.planning.medians import by_point
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.text.quantities import plural
-from scenarios.reading.by_hand import RATE
+from scenarios.loading.stage1_read.by_hand import RATE
 
 
 def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:

@@ -40,7 +40,7 @@ from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.system.cores import available_cores
-from scenarios.reading.by_hand import LIMIT
+from scenarios.loading.stage1_read.by_hand import LIMIT
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values

@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from scenarios.converting.stage import FAMILIES
 from scenarios.errors import by_group, quoted, typing_hint
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
+from scenarios.loading.stage2_convert.stage import FAMILIES
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value

@@ -23,16 +23,16 @@ from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinish
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.transactions import decode_body
 from nodes.ledger.values.codes import E_DUP
-from scenarios.checking.implied import with_workloads
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
+from scenarios.loading.cross_field_rules.rules import problems
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_table
+from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
-from scenarios.reading.by_hand import changed_by_hand
-from scenarios.reading.fault_line import read_fault_line, stated_table
 from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted
-from scenarios.validation.rules import problems
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.table import VERBS

@@ -24,11 +24,11 @@ from nodes.byzantine import BEHAVIOURS, Behaviour
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
+from scenarios.loading.cross_field_rules.fault_budget import committees, hostile_count
+from scenarios.loading.cross_field_rules.rules import selectable_cities
 from scenarios.plan.selectors import corruptible
 from scenarios.schema import Scenario, declared
 from scenarios.support.rng import PPM
-from scenarios.validation.fault_budget import committees, hostile_count
-from scenarios.validation.rules import selectable_cities
 
 FaultFactory = Callable[[str, int], Fault]
 """Builds a fault from (validator id, start time in microseconds)."""

@@ -11,7 +11,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
 from scenarios.loader import resolved_toml
-from scenarios.reading.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
 
 
 def save(run: LiveRun, folder: Path) -> Path:

@@ -34,9 +34,9 @@ from nodes.validator import Validator
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
-from scenarios.reading.by_hand import changed_by_hand
+from scenarios.loading.cross_field_rules.fault_budget import within_fault_budget
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
 from scenarios.schema import Scenario
-from scenarios.validation.fault_budget import within_fault_budget
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb
 

@@ -31,14 +31,18 @@ from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
+from scenarios.loading.cross_field_rules.fault_budget import (
+    clocks_apart,
+    forgets_votes,
+    is_foreseen,
+)
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import listed_leaders
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes
 from scenarios.support.keys import Keys
-from scenarios.validation.fault_budget import clocks_apart, forgets_votes, is_foreseen
-from scenarios.validation.rules import problems
 from scenarios.values.client_ids import client_id
 from scenarios.workload.script import Script
 

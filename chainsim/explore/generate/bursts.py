@@ -20,10 +20,10 @@ from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
 from scenarios.faults.windows import windows
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, is_long
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.environment import with_general_expectations
 from scenarios.faults.windows import windows
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
-from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script

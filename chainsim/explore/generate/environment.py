@@ -22,6 +22,7 @@ from chainsim.explore.generate.model import (
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario, UniformLatency, declared
@@ -29,7 +30,6 @@ from scenarios.support.rng import Stream
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.explore_spec import Policy
 from scenarios.tables.genesis_spec import GenesisSpec
-from scenarios.validation.rules import problems
 from scenarios.values.money import parse_amount
 from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests

@@ -25,11 +25,11 @@ from consensus.types import max_byzantine
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.disk import TornWrite
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Cpu, Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.genesis_spec import GenesisSpec
-from scenarios.validation.rules import problems
 from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 

@@ -19,8 +19,8 @@ from chainsim.explore.generate.leaders import with_leaders
 from chainsim.explore.generate.model import without_lost_nodes
 from consensus.types import max_faulty
 from nodes.byzantine import traits_of
-from scenarios.checking.implied import with_workloads
 from scenarios.faults import Fault
+from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import of_workload, plan_of
 from scenarios.schema import (

@@ -21,9 +21,9 @@ from chainsim.explore.sweep.outcome import Found, outcome_of_steps
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.support.stopping import Abandoned, checkpoint
+from scenarios.loading.cross_field_rules.schedule import schedule_problems
 from scenarios.schema import Scenario
 from scenarios.tables.schedule_spec import Deliver
-from scenarios.validation.schedule import schedule_problems
 
 MAX_ENDINGS: Final = 2
 MAX_SWAPS: Final = 60

@@ -12,10 +12,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.leaders import without_lost_leaders
+from scenarios.loading.cross_field_rules.schedule import needs_byzantine, nodes_in
 from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as spec
 from scenarios.tables.schedule_spec import TWIN, MessageName, Step
-from scenarios.validation.schedule import needs_byzantine, nodes_in
 
 Rename = Callable[[MessageName], MessageName]
 

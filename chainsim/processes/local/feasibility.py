@@ -14,12 +14,12 @@ import msgspec
 
 from chainsim.support.exit_codes import Refused
 from scenarios.faults import Fault
+from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
 from scenarios.places.sites import simulated_sites
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario, own_values, simulated_quorum
 from scenarios.support.short_lists import listed
 from scenarios.tables.expect_spec import Expect
-from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32
 """Each validator is a process of about 60 MB, and all share one machine's cores."""

@@ -12,14 +12,14 @@ from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
 from chainsim.support.exit_codes import Refused
-from scenarios.converting.limits import EXAMPLE, read_limit
 from scenarios.errors import typing_hint
+from scenarios.loading.cross_field_rules.expect import limit_problems
+from scenarios.loading.stage2_convert.limits import EXAMPLE, read_limit
+from scenarios.loading.user_notation.verb_amounts import amounts_of
 from scenarios.market.genesis import cheap_genesis
-from scenarios.rewriting.verb_amounts import amounts_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metrics import METRICS
-from scenarios.validation.expect import limit_problems
 from scenarios.verbs.names import Names
 
 

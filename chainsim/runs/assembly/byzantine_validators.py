@@ -14,8 +14,8 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
 from scenarios.faults import Fault
+from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, is_foreseen
 from scenarios.schema import Scenario, declared
-from scenarios.validation.fault_budget import clocks_apart, is_foreseen
 
 
 def turns_validators(scenario: Scenario, fault: Fault) -> bool:

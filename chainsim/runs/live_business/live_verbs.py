@@ -17,10 +17,10 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.values.receipts import Receipt
-from scenarios.checking.implied import with_workloads
+from scenarios.loading.stage3_check.implied import with_workloads
+from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_verb, price_warning
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of, price_days
-from scenarios.rewriting.verb_amounts import amounts_of, plain_verb, price_warning
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_changes, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.table import VERBS

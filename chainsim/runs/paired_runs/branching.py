@@ -32,9 +32,9 @@ from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
 from scenarios.faults.primitives import Gate, Hold
+from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, total_clock_error_us
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario
-from scenarios.validation.fault_budget import clocks_apart, total_clock_error_us
 from scenarios.workload.base import Submission
 
 

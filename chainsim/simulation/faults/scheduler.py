@@ -37,7 +37,7 @@ from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
-from scenarios.validation.fault_budget import is_foreseen
+from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
 _INDEX_SHIFT: Final = 20

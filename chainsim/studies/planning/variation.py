@@ -42,7 +42,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import abandonable, checkpoint
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
-from scenarios.converting.limits import read_limit
+from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.expect_spec import ExpectMetric

@@ -26,7 +26,7 @@ from chainsim.studies.stress.selection import critical_institutions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import POLL_S, checkpoint
 from consensus.types import max_byzantine
-from scenarios.rewriting.scenario_toml import written
+from scenarios.loading.user_notation.scenario_toml import written
 from scenarios.schema import Scenario, declared, seats
 
 T = TypeVar("T")

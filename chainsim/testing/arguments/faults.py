@@ -11,14 +11,14 @@ import msgspec
 from chainsim.api.values import importable_name
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.untested import warn_untested
-from scenarios.converting.stage import FAMILIES
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.base import STAGE_ENDED
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import VERB_OF
-from scenarios.rewriting.notation import Notation
-from scenarios.rewriting.scenario_toml import written
+from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.user_notation.notation import Notation
+from scenarios.loading.user_notation.scenario_toml import written
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.values.units import UnitError
@@ -30,7 +30,7 @@ _FAR_US: Final = 1 << 60
 
 def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
     """The kind and fields of a text of ``--fault``, with more ``fields``. Raises ``WrongUse``."""
-    from scenarios.reading.fault_line import add_default_targets, stated_table
+    from scenarios.loading.stage1_read.fault_line import add_default_targets, stated_table
 
     try:
         table = stated_table(line) | _table(fields)
@@ -60,7 +60,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
     loader's message if the fields are invalid.
     """
-    from scenarios.reading import fault_line
+    from scenarios.loading.stage1_read import fault_line
 
     if kind not in FAULTS:
         raise WrongUse(fault_line.unknown_kind(str(kind)))
@@ -116,7 +116,7 @@ def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
     """Raise ``WrongUse`` if a fault names unknown nodes, begins in the past, or changes the
     validator set."""
-    from scenarios.reading.fault_line import problems_alone
+    from scenarios.loading.stage1_read.fault_line import problems_alone
 
     if fault.kind in VERB_OF:
         raise WrongUse(

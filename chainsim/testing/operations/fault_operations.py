@@ -30,9 +30,9 @@ from chainsim.testing.operations.time_operations import TimeOperations
 from nodes.byzantine.users import Attack
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import VERB_OF, verb_table
+from scenarios.loading.stage4_warn.resent_messages import retransmission_note
 from scenarios.plan.node_names import NodeNames
 from scenarios.verbs.spec import Verb
-from scenarios.warning.resent_messages import retransmission_note
 
 _VERB: Final = -1
 _NOBODY: Final = -2

@@ -27,13 +27,13 @@ from consensus.protocol import declaration_of
 from consensus.types import quorum_size
 from scenarios import schema
 from scenarios.loader import load_text, resolved_toml
+from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
 from scenarios.market.committee import keyless_committee
 from scenarios.places.cities import city_matrix
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.tables.qbft_spec import Qbft, usual_spelling
-from scenarios.validation.latencies import largest_round_trip_us
 from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 

@@ -27,9 +27,9 @@ from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US
 from scenarios.loader import load
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Observer, Scenario
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.market import Market
 from scenarios.workload.transfers import Transfers

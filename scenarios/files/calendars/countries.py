@@ -25,7 +25,7 @@ from scenarios.files.calendars.bank_holidays import (
 from scenarios.files.calendars.coverage import warn_of_missing_years
 from scenarios.files.calendars.holidays import extent
 from scenarios.files.calendars.weekends import Weekends, weekly_closures
-from scenarios.files.sheets import FileError
+from scenarios.files.decoding.sheets import FileError
 from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 from scenarios.tables.meanings import Meanings

@@ -17,13 +17,13 @@ from msgspec.structs import replace
 from scenarios.files import table
 from scenarios.files.calendars import regions
 from scenarios.files.date_doubts import WEEKDAY_HEADER
+from scenarios.files.decoding.sheets import Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
 from scenarios.files.header import Column, Header, find
 from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.unused import account_for
 from scenarios.syntax.toml_writer import inline
 

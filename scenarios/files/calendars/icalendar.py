@@ -30,8 +30,8 @@ from scenarios.errors import WithRemedy, quoted
 from scenarios.files.calendars import regions
 from scenarios.files.calendars.holidays import Days, closed_weeks, extent, span
 from scenarios.files.calendars.recurrence import Timing, Zones, listed
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable, OptionNeeded, Reading
-from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.unused import question
 from scenarios.support.short_lists import listed as first_few
 from scenarios.syntax.toml_writer import inline

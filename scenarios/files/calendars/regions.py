@@ -21,8 +21,8 @@ from datetime import date
 from typing import Final
 
 from scenarios.errors import did_you_mean
+from scenarios.files.decoding.sheets import FileError, Remedy, folded, words
 from scenarios.files.options import Reading
-from scenarios.files.sheets import FileError, Remedy, folded, words
 from scenarios.support.short_lists import listed
 
 _HEADER: Final = re.compile(

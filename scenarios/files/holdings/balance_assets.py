@@ -6,10 +6,10 @@ import re
 from typing import Final
 
 from scenarios.files import names
+from scenarios.files.decoding.sheets import FileError, words
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import in_notation
 from scenarios.files.records import SECTION, CellEntry, Record, Table
-from scenarios.files.sheets import FileError, words
 from scenarios.values.money import CURRENCIES
 
 _FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")

@@ -21,7 +21,7 @@ from nodes.ledger.conventions.currencies import Units
 from scenarios.errors import typing_hint
 from scenarios.files import names, table
 from scenarios.files.absent_values import question_missing_balances
-from scenarios.files.copied_rows import copied_runs
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balance_assets import Assets
 from scenarios.files.holdings.holder_cities import city_column, place_holders
@@ -31,7 +31,7 @@ from scenarios.files.quantities.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Remedy, Sheet, words
+from scenarios.files.row_totals.copied_rows import copied_runs
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw

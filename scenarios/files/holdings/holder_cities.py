@@ -11,9 +11,9 @@ from typing import Final
 
 from scenarios.errors import quoted
 from scenarios.files import names
+from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
-from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.support.short_lists import listed
 from scenarios.syntax.shorthands import city_key
 

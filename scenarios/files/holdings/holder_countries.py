@@ -22,6 +22,7 @@ from typing import Final
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted, typing_hint
 from scenarios.files import names
+from scenarios.files.decoding.sheets import FileError, Remedy, same, words
 from scenarios.files.locales.country_names import (
     country_code,
     english_names,
@@ -30,7 +31,6 @@ from scenarios.files.locales.country_names import (
 )
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import ERRORS, CellEntry, Column, Table, is_placeholder
-from scenarios.files.sheets import FileError, Remedy, same, words
 from scenarios.support.short_lists import listed
 
 _HEADERS: Final = (

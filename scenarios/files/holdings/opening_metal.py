@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.formats import written
 from scenarios.files.names import series_in
 from scenarios.files.options import Reading, SkippedLines
 from scenarios.files.quantities.weight_units import header_unit, is_weight
-from scenarios.files.sheets import FileError, Remedy, Sheet
 
 
 @contextmanager

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.formats import plain_sign, written
 from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, match
 from scenarios.files.headerless import counts_rows, kind_of, numbered
@@ -26,7 +27,6 @@ from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
-from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.table import lines_of_other_groups
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.genesis_spec import PARTY_ROLES

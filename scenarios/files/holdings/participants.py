@@ -23,6 +23,7 @@ from msgspec.structs import replace
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names, table
 from scenarios.files.absent_values import question_missing_balances
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.header import Header
 from scenarios.files.holdings.balances import check_denominations
 from scenarios.files.holdings.holder_cities import place_holders
@@ -41,7 +42,6 @@ from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import doubt_column_sign
 from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted, skipping
-from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw

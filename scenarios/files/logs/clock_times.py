@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from nodes.ledger.conventions.calendar import business_days
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.formats import date_and_weekdays
 from scenarios.files.locales.moments import plain_moment
 from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
@@ -28,7 +29,6 @@ from scenarios.files.logs.time_settings import (
 from scenarios.files.logs.zones import abbreviated, is_out_of_season, offsets_on, region_of, zone_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Table
-from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
 from scenarios.support.short_lists import listed

@@ -13,6 +13,7 @@ from nodes.ledger.conventions.calendar import is_business_day, next_business_day
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.files import names
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.logs.clock_times import ClockTimes
 from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
@@ -27,8 +28,7 @@ from scenarios.files.quantities.quotes import PERCENT, factor_of, unknown_word
 from scenarios.files.quantities.weights import Weights, for_cash, for_securities, without_weights
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted
-from scenarios.files.sheets import FileError, Remedy, Sheet, words
-from scenarios.files.totals import question_timeless
+from scenarios.files.row_totals.totals import question_timeless
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.values.money import parse_amount

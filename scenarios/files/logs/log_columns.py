@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.files import names, table
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.header import Column, Header, find
 from scenarios.files.logs.clock_times import DATES_ALONE
 from scenarios.files.logs.statements import WAYS, by_way
@@ -17,7 +18,6 @@ from scenarios.files.quantities.amounts import UNIT_COLUMN
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, MONEY, is_unit
 from scenarios.files.quantities.weights import names_unit, weight_words
 from scenarios.files.records import Table
-from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 
 SIZE: Final = 20
 """A log may have this many times the rows and cells of other files."""

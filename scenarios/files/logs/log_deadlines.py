@@ -9,9 +9,9 @@ import re
 from typing import Final
 
 from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import FileError, words
 from scenarios.files.options import IGNORE, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Record, Table, is_placeholder
-from scenarios.files.sheets import FileError, words
 from scenarios.files.summary import Proposal
 
 _HEADER: Final = re.compile(r"deadline|expir|cut ?off|latest|reject time|valid (until|till|to)")

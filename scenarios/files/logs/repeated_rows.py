@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from scenarios.files.copied_rows import Row, copied_runs
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
 from scenarios.files.remedies import MAX_SKIPPED, abridged
+from scenarios.files.row_totals.copied_rows import Row, copied_runs
 from scenarios.files.summary import Proposal
 from scenarios.support.short_lists import listed
 from scenarios.values.money import parse_amount

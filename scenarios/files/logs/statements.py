@@ -6,12 +6,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.follow_ups import SIGNS
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.amounts import readable_numbers
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import NIL, CellEntry, Record, Table
-from scenarios.files.sheets import FileError, Remedy
 
 WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
 """The side that each column of amounts stands for: in a payment, and in a trade."""

@@ -11,10 +11,10 @@ from typing import Any, Final
 from msgspec import Struct
 
 from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.logs.zones import is_home_zone, zones_called
 from scenarios.files.options import IGNORE, OptionNeeded
 from scenarios.files.records import CellEntry, Table
-from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import Shift
 
 Settings = Iterator[tuple[str, dict[str, Any]]]

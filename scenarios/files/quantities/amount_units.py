@@ -14,7 +14,8 @@ from functools import lru_cache
 from math import prod
 from typing import Final
 
-from scenarios.files.extent import DIVISION
+from scenarios.files.decoding.extent import DIVISION
+from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy, words
 from scenarios.files.formats import stray_symbol
 from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
@@ -42,7 +43,6 @@ from scenarios.files.quantities.shared_signs import (
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import CellEntry, Record, Table
-from scenarios.files.sheets import MAX_TEXT, FileError, Remedy, words
 from scenarios.values.money import CURRENCIES
 
 _NO_UNIT: Final = MoneyUnit()

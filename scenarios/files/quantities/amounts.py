@@ -11,7 +11,8 @@ from typing import Final
 from nodes.ledger.conventions.currencies import OUNCES
 from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import quoted
-from scenarios.files.extent import DIVISION
+from scenarios.files.decoding.extent import DIVISION
+from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.formats import decimal_mark, plain_sign
 from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
@@ -19,7 +20,6 @@ from scenarios.files.quantities.amount_units import PLURALS, asset_and_scale
 from scenarios.files.quantities.money_words import MINOR, MONEY, is_unit, local_sign, titles
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.files.records import NIL, CellEntry, Column, Record, Table
-from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor
 from scenarios.values.money import (

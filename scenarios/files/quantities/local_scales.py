@@ -6,9 +6,9 @@ import re
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from scenarios.files.decoding.sheets import words
 from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, signs_of
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
-from scenarios.files.sheets import words
 from scenarios.values.money import CURRENCIES
 
 

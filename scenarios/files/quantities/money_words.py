@@ -14,7 +14,8 @@ from typing import Final
 
 import msgspec
 
-from scenarios.files.extent import CURRENCY_SIGNS
+from scenarios.files.decoding.extent import CURRENCY_SIGNS
+from scenarios.files.decoding.sheets import SheetRow, words
 from scenarios.files.locales.cldr import (
     CUSTOMARY,
     Codes,
@@ -22,7 +23,6 @@ from scenarios.files.locales.cldr import (
     currencies_with_sign,
     signs_of,
 )
-from scenarios.files.sheets import SheetRow, words
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import CURRENCIES
 

@@ -7,8 +7,8 @@ from decimal import Decimal
 from math import prod
 from typing import Final
 
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.quantities.money_words import CURRENCY_WORDS
-from scenarios.files.sheets import FileError, Remedy
 
 PERCENT: Final = frozenset(
     ("%", "per", "100", "pct", "percent", "cent", "in", "of", "par", *CURRENCY_WORDS)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Final
 
+from scenarios.files.decoding.sheets import FileError, Remedy, SheetRow, words
 from scenarios.files.locales.cldr import Codes, compact_scales, is_sign
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.local_scales import names_scale
@@ -24,7 +25,6 @@ from scenarios.files.quantities.money_words import (
 )
 from scenarios.files.quantities.shared_signs import doubt_scale_or_sign
 from scenarios.files.records import Table
-from scenarios.files.sheets import FileError, Remedy, SheetRow, words
 from scenarios.support.short_lists import listed
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}

@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from scenarios.files.extent import CURRENCY_SIGNS
+from scenarios.files.decoding.extent import CURRENCY_SIGNS
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, MONEY, SCALES
 
 _GRAM: Final = 1 / Fraction("31.1034768")

@@ -23,7 +23,8 @@ from nodes.ledger.conventions.currencies import OUNCES, PLAIN_UNITS
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import quoted
-from scenarios.files.extent import DIVISION
+from scenarios.files.decoding.extent import DIVISION
+from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import FACE_VALUE, ROUNDINGS, money
@@ -39,7 +40,6 @@ from scenarios.files.quantities.weight_units import (
     weight_unit,
 )
 from scenarios.files.records import CellEntry, Record, Table
-from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.values.commodity_units import UNIT_WORDS, as_ounces, size_in
 from scenarios.values.money import Amount, parse_amount, places_of, show_amount

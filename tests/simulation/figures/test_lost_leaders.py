@@ -16,7 +16,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica
 from scenarios.errors import AdviceText
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.warning.few_leaders import few_leaders_advice
+from scenarios.loading.stage4_warn.few_leaders import few_leaders_advice
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY

@@ -10,8 +10,8 @@ from chainsim.dashboard.app import App
 from chainsim.report.wording.summary.rows import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
-from scenarios.converting.limits import read_limit
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.tables.metric_text import figure_named
 from scenarios.tables.metrics import METRICS
 from tests.unit.cli.conftest import chainsim

@@ -11,8 +11,8 @@ import pytest
 from chainsim.cli.write_and_run.by_hand import for_dashboard, with_options
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.reading.by_hand import changed_by_hand, example
-from scenarios.reading.fault_line import read_fault_line
+from scenarios.loading.stage1_read.by_hand import changed_by_hand, example
+from scenarios.loading.stage1_read.fault_line import read_fault_line
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
 

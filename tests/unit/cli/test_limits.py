@@ -12,7 +12,7 @@ from xlsxwriter import Workbook
 
 from chainsim.explore.sweep.cluster_code import fingerprint
 from chainsim.runs.assembly import memory_limit
-from scenarios.files.sheets import MAX_SHEETS, FileError, sheets
+from scenarios.files.decoding.sheets import MAX_SHEETS, FileError, sheets
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.scenarios.workbook import write_workbook
 

@@ -10,7 +10,7 @@ import chainsim as api
 from chainsim.testing import MissedExpectation, cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.reading.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ import pytest
 
 import chainsim as api
 from scenarios.loader import load_text
-from scenarios.validation.expect import placement_warnings
+from scenarios.loading.cross_field_rules.expect import placement_warnings
 from tests.unit.cli.conftest import Chainsim
 
 NETWORK = """

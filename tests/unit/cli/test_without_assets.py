@@ -21,11 +21,11 @@ from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.validation.rules import problems
 
 FINANCE = re.compile(
     r"money|securit|settlement|obligation|balance|holding|coupon|auction|dealer|islamabad|PKR", re.I

@@ -28,7 +28,7 @@ from consensus.pbft.replica import Replica
 from consensus.types import Committee, Member
 from scenarios.faults.membership import LASTING
 from scenarios.loader import load
-from scenarios.validation.rules import problems
+from scenarios.loading.cross_field_rules.rules import problems
 
 
 class FiveF(OneLeader):

@@ -19,9 +19,9 @@ from consensus.common.pacing import LARGE_LOAD
 from consensus.common.requests import Requests
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Observer, Scenario
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from scenarios.values.units import HOUR_US
 
 BASE = load("explore-base")

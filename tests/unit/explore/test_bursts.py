@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import load_text
-from scenarios.validation.rules import problems
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.values.units import HOUR_US
 
 pytestmark = pytest.mark.slow

@@ -11,9 +11,9 @@ from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.faults import FAULTS
 from scenarios.loader import load
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import UniformLatency
 from scenarios.support.rng import PPM, Stream
-from scenarios.validation.rules import problems
 from scenarios.workload.transfers import Transfers
 from tests.unit.explore.support import quick_base, shipped_base
 

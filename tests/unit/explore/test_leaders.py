@@ -14,8 +14,8 @@ from chainsim.explore.sweep.strategies import WITH_NETWORK, drawn
 from chainsim.testing.random_scenarios.generator import generate
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import keyless_committee
-from scenarios.validation.rules import problems
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from chainsim.runs.assembly.settings import parameters
 from consensus.parameters import DEFAULT_LIMITS
 from nodes.tree_pieces import Puzzle
 from scenarios.loader import load
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
-from scenarios.validation.rules import problems
 from tests.mutants.edits import table
 from tests.unit.explore.support import run_seed
 

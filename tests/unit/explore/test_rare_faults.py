@@ -22,9 +22,9 @@ from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.outsider import FORMER_KEYS
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from tests.cases import sized
 from tests.mutants import further
 from tests.mutants.counterexamples import saved

@@ -15,8 +15,8 @@ from chainsim.runs.build import build
 from consensus.types import max_faulty
 from scenarios.faults.membership import MembershipFault
 from scenarios.loader import load
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
-from scenarios.validation.rules import problems
 from tests.cases import sized
 from tests.unit.explore.support import quick_base, run_seed, shipped_base
 

@@ -26,8 +26,8 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.simulation.status import Progress
 from consensus.types import max_faulty
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
-from scenarios.validation.rules import problems
 from scenarios.workload.script import Script, Step
 from tests.cases import sized
 from tests.unit.explore.support import NETWORK_KINDS, quick_base, run_seed

@@ -15,9 +15,9 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.stage_search import AbstractStates, State
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from tests.docs.pages import ROOT
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted

@@ -15,9 +15,9 @@ from chainsim.explore.sweep import search
 from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.faults.windows import windows
 from scenarios.loader import load, load_text
+from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import problems
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK
 

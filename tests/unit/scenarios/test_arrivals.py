@@ -11,8 +11,8 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped
+from scenarios.loading.stage4_warn.even_load import lock_warnings
 from scenarios.schema import Scenario
-from scenarios.warning.even_load import lock_warnings
 from tests.unit.scenarios.bare_market import plan
 
 SECOND_US = 1_000_000

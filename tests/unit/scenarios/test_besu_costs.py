@@ -8,8 +8,8 @@ import pytest
 
 from scenarios.errors import AdviceText
 from scenarios.loader import load
+from scenarios.loading.stage4_warn.besu_costs import BESU_EXECUTE
 from scenarios.values.units import parse_duration
-from scenarios.warning.besu_costs import BESU_EXECUTE
 
 BESU, LOAD_TEST = "consensus.protocol=besu", "--rate=100"
 VALIDATION = Path(__file__).parents[3] / "docs/examples/validation"

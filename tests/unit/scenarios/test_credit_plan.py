@@ -3,9 +3,9 @@
 import pytest
 
 from scenarios import loader
+from scenarios.loading.stage4_warn.collateral import collateral_warnings
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
-from scenarios.warning.collateral import collateral_warnings
 from tests.simulation.markets.market_day import HOUR, pay, scenario, script, step
 
 CREDIT = '{ kind = "intraday-credit", haircut = 20 }'

@@ -11,7 +11,7 @@ from chainsim.cli.group import cli
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.validation.fault_budget import clocks_apart, hostile_count
+from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, hostile_count
 
 BASE = """
 schema = 1

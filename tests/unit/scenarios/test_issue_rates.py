@@ -6,7 +6,7 @@ import pytest
 
 import chainsim
 from scenarios.loader import load, load_text, shipped
-from scenarios.warning.issue_rates import rate_warnings
+from scenarios.loading.stage4_warn.issue_rates import rate_warnings
 
 MARKET = """
 schema = 2

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
-from scenarios.reading.sources import MAX_BYTES
+from scenarios.loading.stage1_read.sources import MAX_BYTES
 from tests.unit.scenarios.files.sovereign_market import BASE
 
 
@@ -52,9 +52,11 @@ def test_undecodable_scenario_file_is_reported(tmp_path: Path) -> None:
 def test_the_size_limit_covers_an_endless_base_and_is_higher_for_saved_files(tmp_path, monkeypatch):
     file = tmp_path / "large.toml"
     file.write_text(resolved_toml(load("quick")) + "#" * 5_000)
-    monkeypatch.setattr("scenarios.reading.sources.MAX_BYTES", file.read_text().index("[genesis]"))
+    monkeypatch.setattr(
+        "scenarios.loading.stage1_read.sources.MAX_BYTES", file.read_text().index("[genesis]")
+    )
     assert load(str(file)).name == "quick"
-    monkeypatch.setattr("scenarios.reading.sources.MAX_SAVED_BYTES", 5_000)
+    monkeypatch.setattr("scenarios.loading.stage1_read.sources.MAX_SAVED_BYTES", 5_000)
     with pytest.raises(ScenarioErrors, match="at most 5,000 bytes"):
         load(str(file))
     file.write_text('extends = "/dev/zero"')

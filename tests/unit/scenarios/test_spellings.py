@@ -7,8 +7,8 @@ from contextlib import suppress
 import pytest
 
 from chainsim.support.wall_clock import all_threads_cpu_s
-from scenarios.converting.limits import read_limit
 from scenarios.loader import ScenarioErrors, load, load_text
+from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.places.cities import matrix_names
 from scenarios.syntax.overrides import parse_setting
 

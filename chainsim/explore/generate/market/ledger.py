@@ -21,7 +21,8 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
-from scenarios.checking.implied import uncounted_series, with_workloads
+from scenarios.loading.cross_field_rules.rules import problems
+from scenarios.loading.stage3_check.implied import uncounted_series, with_workloads
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import by_key, merged
 from scenarios.plan.submissions import context_of, of_workload
@@ -38,7 +39,6 @@ from scenarios.tables.genesis_spec import (
     TermsSpec,
 )
 from scenarios.user_code.users_checks import reads_consensus
-from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script, step_of

@@ -14,6 +14,7 @@ from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
+from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
@@ -27,7 +28,6 @@ from scenarios.tables.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.validation.genesis import checked_genesis
 from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.workload.market import Market
 from scenarios.workload.market.features import FEATURES

@@ -14,6 +14,7 @@ from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.genesis import CLAIM_TOPICS
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.rules import RuleSet
+from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, closed_days, rules_version
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
@@ -27,7 +28,6 @@ from scenarios.tables.genesis_spec import (
     SeriesSpec,
     TermsSpec,
 )
-from scenarios.validation.genesis import checked_genesis
 from scenarios.values.money import Amount, parse_amount, show_amount
 
 ODDS: Final = 3

@@ -24,10 +24,10 @@ from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Clog, Link, Mangle, Partition
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
+from scenarios.loading.stage4_warn.resent_messages import retransmission_note
 from scenarios.schema import Scenario, conduct
 from scenarios.values.client_ids import party_of
 from scenarios.values.units import PPM
-from scenarios.warning.resent_messages import retransmission_note
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",

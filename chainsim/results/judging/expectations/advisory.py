@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.summary import ExpectationLine
+from scenarios.loading.cross_field_rules.expect import expect_problems
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import LISTS
-from scenarios.validation.expect import expect_problems
 
 _OF_BUSINESS: Final = (*LISTS, "obligations", "refusals")
 _NETWORK_FIGURES: Final = (

@@ -23,6 +23,7 @@ from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
 from scenarios.errors import typing_hint
+from scenarios.loading.cross_field_rules.placement import missing_cities, occupied_cities
 from scenarios.market.node_groups import OWNER
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
@@ -33,7 +34,6 @@ from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
-from scenarios.validation.placement import missing_cities, occupied_cities
 from scenarios.values.client_ids import client_id
 from scenarios.values.units import UnitError, parse_duration, show_duration
 

@@ -10,6 +10,7 @@ from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import did_you_mean
+from scenarios.loading.cross_field_rules.placement import occupied_cities
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.places.cities import node_cities, party_cities
@@ -19,7 +20,6 @@ from scenarios.plan.clients import active_parties
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes
-from scenarios.validation.placement import occupied_cities
 from scenarios.values.units import UnitError
 
 PAIRS: Final = "pairs"

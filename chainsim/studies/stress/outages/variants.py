@@ -19,11 +19,11 @@ from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
 from chainsim.studies.stress.screening.refusals import obstacle_in
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios.converting.moved_outages import with_moved_outages
 from scenarios.faults.base import Fault
+from scenarios.loading.stage1_read.by_hand import as_option
+from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
 from scenarios.market.genesis import has_assets
 from scenarios.plan.submissions import plan_of
-from scenarios.reading.by_hand import as_option
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metric_text import figure_named

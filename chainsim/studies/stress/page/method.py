@@ -19,10 +19,10 @@ from chainsim.studies.stress.search.worst import BUDGET_STEPS
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
+from scenarios.loading.cross_field_rules.placement import city_warnings
 from scenarios.places.cities import node_cities
 from scenarios.schema import Scenario, seats
 from scenarios.syntax.overrides import parse_setting
-from scenarios.validation.placement import city_warnings
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
+from scenarios.files.decoding.sheets import sheets
 from scenarios.files.directory import Directory
 from scenarios.files.kinds import KINDS
 from scenarios.files.options import Reading
-from scenarios.files.sheets import sheets
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.registers import MARKET

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from scenarios.files.decoding.sheets import FileError, trimmed
 from scenarios.files.formats import Numbers
 from scenarios.files.number_formats import format_unit
 from scenarios.files.quantities.money_words import MoneyUnit, unit_of
 from scenarios.files.records import CellEntry, Table
-from scenarios.files.sheets import FileError, trimmed
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed_import
 from tests.unit.scenarios.files.readings import cash_summary

@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.report.wording.variants.settings import Settings
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.rewriting.scenario_toml import written
+from scenarios.loading.user_notation.scenario_toml import written
 from scenarios.syntax.toml_writer import inline
 from tests.unit.scenarios.workbook import write_workbook
 

@@ -10,8 +10,8 @@ import pytest
 from msgspec.structs import asdict
 
 from scenarios.files.calendars.icalendar import from_icalendar
+from scenarios.files.decoding.sheets import FileError
 from scenarios.files.options import FileTable, OptionNeeded, Reading
-from scenarios.files.sheets import FileError
 from scenarios.loader import ScenarioErrors
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys

@@ -6,8 +6,8 @@ from datetime import date
 
 import pytest
 
-from scenarios.files.line_ends import unfolded
-from scenarios.files.sheets import sheets
+from scenarios.files.decoding.line_ends import unfolded
+from scenarios.files.decoding.sheets import sheets
 from tests.unit.scenarios.files.calendars import calendar_days
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from scenarios.files.code_pages import doubt_encoding
+from scenarios.files.decoding.code_pages import doubt_encoding
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from scenarios.files import kinds
+from scenarios.files.decoding.sheets import Sheet, SheetRow
 from scenarios.files.questions import MAX_UNSAMPLED, sampled
-from scenarios.files.sheets import Sheet, SheetRow
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.answers import CUSTODIAN, refused
 from tests.unit.scenarios.files.samples import HOLDERS_AND_SUM

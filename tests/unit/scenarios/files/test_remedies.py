@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from scenarios.files import kinds, remedies
+from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable
-from scenarios.files.sheets import FileError, Remedy
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.answers import advised, followed
 from tests.unit.scenarios.files.samples import HEADER, HOLDERS, NEW, PAY, STEPS, register

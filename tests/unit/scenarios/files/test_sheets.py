@@ -6,9 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files import expand, sheets, table
-from scenarios.files import sheets as reading
-from scenarios.files.sheets import decoded
+from scenarios.files import expand, table
+from scenarios.files.decoding import sheets
+from scenarios.files.decoding import sheets as reading
+from scenarios.files.decoding.sheets import decoded
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.samples import NEW, PAY
 from tests.unit.scenarios.files.sovereign_market import (

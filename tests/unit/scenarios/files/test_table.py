@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files.sheets import FileError
+from scenarios.files.decoding.sheets import FileError
 from tests.unit.scenarios.files.readings import (
     MATRIX,
     WITH_LATENCY,

@@ -10,7 +10,7 @@ import pytest
 import xlsxwriter
 import xlwt
 
-from scenarios.files.extent import Limits, Scanner
+from scenarios.files.decoding.extent import Limits, Scanner
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.registers import MARKET
 

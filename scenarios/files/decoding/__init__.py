@@ -1,0 +1,1 @@
+"""Decodes text files and workbooks into rows of cells, without interpreting them."""

@@ -1,0 +1,127 @@
+"""Warns of rows that may be counted twice: subtotals in any language, and parts of other rows."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from decimal import Decimal
+from functools import partial
+from typing import Final
+
+from scenarios.files.decoding.sheets import words
+from scenarios.files.header import Header
+from scenarios.files.options import Reading
+from scenarios.files.records import Record, Table
+from scenarios.files.remedies import abridged
+from scenarios.files.row_totals.sums import (
+    Sums,
+    agrees,
+    amount_of,
+    is_declared,
+    ledgers_of,
+    mismatch,
+)
+from scenarios.files.row_totals.totals import ANSWERS, STATISTIC
+from scenarios.support.short_lists import listed
+
+_PARTIES: Final = ("owner", "account", "dealer", "from")
+_GROUPING: Final = ("asset", "isin", "currency", "custodian")
+
+
+def doubt_double_counting(
+    table: Table,
+    totals: list[Record],
+    skipped: list[Record],
+    read: set[int],
+    header: Header,
+    options: Reading,
+) -> None:
+    """Warn of the lines among those ``read`` that may be sums or parts of others, and of the
+    ``totals`` that an option names but that differ from their rows."""
+    value, rows = partial(amount_of, table, "amount"), list(table.records)
+    parents = dict(_indented(header, read))
+    _doubt_headings(table, parents, options)
+    parts, totals = set(parents), list(filter(value, totals))
+    if totals or "time" not in table.headers:
+        firsts = {
+            r.cells[k].value: r.line - 1 for r in rows[::-1] for k in _GROUPING if k in r.cells
+        }
+        bounds = [*(it.line for it in table.remarks), *(it.line for it in totals), *firsts.values()]
+        sums, *_ = ledgers = ledgers_of(rows, skipped, bounds, value)
+        totals = [it for it in totals if _verify(it, ledgers, options)]
+        verified = sums.included(totals)
+        if lines := [it for it in sums.subtotals(verified, options) if it in read]:
+            cause = (
+                f"a row that equals the sum of rows above it may be a total (line {listed(lines)})"
+            )
+            options.warn(cause, ANSWERS, lines[0], lines={str(it): "total" for it in lines})
+        first = min((it.line for it in totals), default=rows[-1].line)
+        below = [it for it in read if it > max([first, *lines[-1:]])]
+        parts |= {*below, *_subordinate(table, options)} - verified - {*lines}
+    lines = sorted(it for it in read & parts if str(it) not in options.lines)
+    doubted = abridged(lines)
+    if answers := {str(it): "record" for it in doubted if str(it) not in options.lines}:
+        cause = (
+            "a row below a total, or set off from the one above, may repeat a part of other rows"
+        )
+        keeping = options.summary.advice.ending(cause, {"lines": answers})
+        question = f"to keep such rows{keeping}; to leave them out"
+        options.warn(cause, question, lines[0], skip=doubted)
+
+
+def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> None:
+    """Warn of rows that equal the sum of the confirmed records that are indented under them."""
+    sums = defaultdict[int, Decimal](Decimal)
+    for row in table.records:
+        if row.line in parents and options.lines.get(str(row.line)) == "record":
+            sums[parents[row.line]] += amount_of(table, "amount", row) or 0
+    undecided = (
+        it for it in table.records if it.line in sums and str(it.line) not in options.lines
+    )
+    if lines := [it.line for it in undecided if amount_of(table, "amount", it) == sums[it.line]]:
+        cause = "a row that equals the sum of the rows indented under it may be a total"
+        options.warn(cause, ANSWERS, lines[0], skip=lines)
+
+
+def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:
+    """Whether a total equals its rows. Warn if it doesn't, and only ``lines`` made it a total."""
+    if any(it.rows_of(record) or agrees(*it.difference(record)) for it in ledgers):
+        return True
+    is_average = any(STATISTIC.fullmatch(words(it)) for it in record.row)
+    if str(record.line) in options.lines and not is_average:
+        total, expected, _ = ledgers[0].difference(record)
+        cause = f"the total {mismatch(total, expected)}; look for missing or repeated rows"
+        question = "to accept the difference, delete this entry of lines and, in its place"
+        options.warn(cause, question, record.line, skip=[record.line])
+    return False
+
+
+def _subordinate(table: Table, options: Reading) -> Iterator[int]:
+    """Yield the lines of new holders that have no more than a row above and, unlike that row, have
+    a colon, an opening bracket, a first word in lower case, or no id in a first column of ids."""
+    ids = [it.at(0) for it in table.records if it.at(0)]
+    has_ids = len(set(ids)) == len(ids) > 1 and all(re.search(r"\d$", it) for it in ids)
+    parent, usual = None, set[int]()
+    for row in (it for it in table.records if "owner" in it.cells):
+        name = row.cells["owner"].text
+        is_lower = " " in name and name.partition(" ")[0].islower()
+        signs = (":" in name, name.startswith("("), is_lower, has_ids and not row.at(0))
+        marks = {n for n, it in enumerate(signs) if it}
+        if not parent or marks <= usual or is_declared(name, options):
+            parent, usual = row, marks
+        elif (
+            0 < (amount_of(table, "amount", row) or 0) <= (amount_of(table, "amount", parent) or 0)
+        ):
+            yield row.line
+
+
+def _indented(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
+    """Pair each line with the ``read`` lines under which its party is indented, nearest last."""
+    columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
+    parents: list[tuple[int, int]] = []
+    for row in header.sheet.rows[header.index + 1 :]:
+        depth = sum(it for n, it in enumerate(row.indents) if n in columns)
+        parents = [it for it in parents if it[0] < depth]
+        yield from ((row.line, line) for _, line in parents if line in read)
+        parents.append((depth, row.line))

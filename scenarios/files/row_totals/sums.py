@@ -1,0 +1,205 @@
+"""Adds up the groups of a table's rows, to find those rows that equal a sum."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect, bisect_left
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterable, Sequence
+from decimal import Decimal
+from itertools import accumulate, compress
+from typing import Final
+
+from scenarios.files.decoding.sheets import FileError, words
+from scenarios.files.formats import written
+from scenarios.files.headerless import kind_of
+from scenarios.files.options import Reading
+from scenarios.files.quantities.money_words import is_unit, unit_of
+from scenarios.files.records import NIL, Record, Table
+
+SUM: Final = r"(sub[ -]?|grand )?totals?|sum|summe|gesamt|insgesamt|totale|totaal"
+LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({SUM}|average|mean|cut.off)(?![\w/]|-\w)")
+_MAX_PASSES: Final = 5
+"""The limit on searches for subtotals; each one rules out the coincidences of the one before."""
+_Value = Callable[[Record], Decimal | None]
+
+
+class Sums:
+    """The sums of groups of rows, between ``bounds``: the lines of headings and totals."""
+
+    def __init__(self, rows: list[Record], bounds: list[int], value: _Value) -> None:
+        self._rows, self._lines = rows, [it.line for it in rows]
+        self._ends, self.value = sorted(bounds), value
+        values = list(map(value, rows))
+        self.is_known: Final = None not in values
+        self._values = [it or Decimal(0) for it in values]
+        self._sums = list(accumulate(self._values, initial=Decimal(0)))
+        self._bounds = sorted({0, len(rows), *(bisect(self._lines, it) for it in bounds)})
+        self._by_sum = {self._sums[it]: it for it in self._bounds}
+        self._by_cell: dict[str, Decimal] | None = None
+
+    def closes_group(self, record: Record) -> bool:
+        """Whether a row is the last before a heading, a total or the end of the table."""
+        rows, ends = (
+            it[(n := bisect(it, record.line)) : n + 1] for it in (self._lines, self._ends)
+        )
+        return not rows or bool(ends and ends < rows)
+
+    def _group(self, record: Record) -> list[int]:
+        """The start and end of the adjacent rows that add up to a total; empty if none do."""
+        here, total = bisect(self._lines, record.line), self.value(record) or 0
+        ends = (self._by_sum.get(self._sums[here] + it) for it in (-total, total))
+        return next((sorted((here, it)) for it in ends if it is not None), [])
+
+    def included(self, totals: Iterable[Record]) -> set[int]:
+        """The lines that ``totals`` include. A total without an exact group includes the rows above
+        it or, at the top, all rows."""
+        included = bytearray(len(self._rows))
+        for total in totals:
+            start, end = self._group(total) or (0, bisect(self._lines, total.line) or len(included))
+            included[start:end] = b"\1" * (end - start)
+        return set(compress(self._lines, included))
+
+    def subtotals(
+        self, verified: set[int], options: Reading, passes: int = _MAX_PASSES
+    ) -> list[int]:
+        """The lines that may be totals in any language. The ``verified`` lines are records."""
+        if "time" in self._rows[0].cells:
+            return []
+        sizes = self._group_sizes(verified)
+        lines = unlike_records(sizes, self._rows, options)
+        if passes > 1 and (coincidences := sizes.keys() - lines):
+            return self.subtotals(verified | coincidences, options, passes - 1)
+        return lines if any(sizes[it] > 1 for it in lines) else []
+
+    def _group_sizes(self, records: set[int]) -> dict[int, int]:
+        """Map each line that equals the sum of the rows above it, back to a bound or to another
+        such line, to the number of these rows. Lines in ``records`` are never sums."""
+        sums, starts, bounds = [Decimal(0)], list[int](), set(self._bounds)
+        sizes, repeats = dict[int, int](), list[tuple[int, int]]()
+        for index, (line, value) in enumerate(zip(self._lines, self._values, strict=True)):
+            end = len(sums) - 1
+            if index in bounds or self._lines[index - 1] in sizes:
+                starts.append(end)
+            near = bisect_left(starts, sums[end] - value, key=sums.__getitem__)
+            for start in () if line in records else starts[max(0, near - 1) : near + 1]:
+                if agrees(value, sums[end] - sums[start], end - start):
+                    sizes[line] = end - start
+            size = sizes.get(line, 0)
+            if size < 2:  # a row that repeats one other row is a record if a later sum includes it
+                sums.append(sums[end] + value)
+                repeats += [(end, line)] * size
+            while size > 1 and repeats and repeats[-1][0] >= end - size:
+                del sizes[repeats.pop()[1]]
+        return sizes
+
+    def rows_of(self, record: Record) -> int:
+        """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none."""
+        if not (total := self.value(record)):
+            return 0
+        if group := self._group(record):
+            return max(1, group[1] - group[0])
+        for expected, count in self.nearest(record):  # a spreadsheet adds floats
+            if abs(total - expected) <= min(abs(total).scaleb(-12), Decimal("0.005")):
+                return count
+        if self._by_cell is None:  # "Total USD" adds the rows with that cell
+            self._by_cell = defaultdict(Decimal)
+            for row, value in zip(self._rows, self._values, strict=True):
+                for cell in {*row.row}:
+                    self._by_cell[words(cell)] += value
+        named = (
+            LABEL.sub("", words(cell)).strip() for cell in record.row if not written(str(cell))
+        )
+        return 2 * any(it and self._by_cell.get(it) == total for it in named)
+
+    def nearest(self, record: Record) -> list[tuple[Decimal, int]]:
+        """(sum, row count) of the group of rows next to a total row, and of the whole table."""
+        here = bisect(self._lines, record.line)
+        index = max(1, bisect_left(self._bounds, here))
+        spans = (self._bounds[index - 1 : index + 1], (0, len(self._rows)))
+        return [(self._sums[last] - self._sums[first], last - first) for first, last in spans]
+
+    def difference(self, record: Record) -> tuple[Decimal, Decimal, int]:
+        """A non-zero total, and the sum and row count of the group that is closest in ratio."""
+        total = self.value(record) or Decimal(0)
+        groups = self.nearest(record)
+        return total, *min(groups, key=lambda it: abs(it[0] - total) / (abs(it[0]) + abs(total)))
+
+
+def rounding_error(total: Decimal, count: int) -> Decimal:
+    """The largest error of ``count`` numbers that are rounded like ``total``."""
+    return count * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
+
+
+def agrees(total: Decimal, expected: Decimal, count: int) -> bool:
+    """Whether ``total`` is the sum of ``count`` rows, apart from rounding of at most 0.1 %."""
+    error = abs(total - expected)
+    return total > 0 and 1000 * error <= total and error <= rounding_error(total, count + 1)
+
+
+def mismatch(total: Decimal, expected: Decimal) -> str:
+    """Words the difference between a total and its rows, as the predicate of a sentence."""
+    text = f"is {total:,f} where its rows add up to {expected:,f}"
+    return f"{text}, a difference of {total - expected:+,f}"
+
+
+def ledgers_of(
+    rows: list[Record], skipped: list[Record], bounds: list[int], value: _Value
+) -> list[Sums]:
+    """The sums of ``rows`` without and with the ``skipped`` ones, which a total may include."""
+    with_skipped = [sorted((*rows, *skipped), key=lambda it: it.line)] if skipped else []
+    return [Sums(it, bounds, value) for it in (rows, *with_skipped)]
+
+
+def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Reading) -> list[int]:
+    """Those of ``lines`` with a gap or an unknown text that occurs mainly on these lines, and so
+    could be a label. Lines that an option decides are left out."""
+    if not lines:
+        return []
+    width = next(len(row.row) for row in rows if row.line not in lines)
+
+    def filled(row: Record) -> set[tuple[int, str]]:
+        return {(index, text) for index, text in enumerate(map(str, row.row[:width])) if text}
+
+    # Gaps are counted by subtraction, so that one very long row doesn't make all rows expensive.
+    excess = Counter[tuple[int, str]]()
+    gap_excess = [sum(1 if row.line in lines else -1 for row in rows)] * width
+    for row in rows:
+        weight = 1 if row.line in lines else -1
+        for index, text in filled(row):
+            excess[index, text] += weight
+            gap_excess[index] -= weight
+    gap_columns = {index for index, count in enumerate(gap_excess) if count > 0}
+    labels = {cell for cell, count in excess.items() if count > 0 and _is_unknown(cell[1], options)}
+
+    def is_unlike(row: Record) -> bool:
+        return any(not row.at(index) for index in gap_columns) or not labels.isdisjoint(filled(row))
+
+    undecided = (row for row in rows if row.line in lines and str(row.line) not in options.lines)
+    return [row.line for row in undecided if is_unlike(row)]
+
+
+def _is_unknown(text: str, options: Reading) -> bool:
+    """Whether a text is neither a figure nor a declared name."""
+    is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
+    return not (is_figure or is_declared(text, options))
+
+
+def is_declared(text: str, options: Reading) -> bool:
+    """Whether the scenario knows a text as the name of a party or an account."""
+    directory = options.directory
+    return bool(text in options.names or directory.knows(text) or directory.has_account(text))
+
+
+def amount_of(found: Table, key: str, record: Record) -> Decimal | None:
+    """A row's amount; None if it is unreadable, which its conversion reports."""
+    cell = record.cells.get(key)
+    try:
+        if cell is None or cell.value in NIL:
+            return Decimal(0)
+        number, unit = found.number(cell)
+        if unit and not is_unit(unit) and len(found.marks(key)) == 1:
+            return found.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
+        return number * (unit_of(unit, found.codes).scale or 1)
+    except (FileError, ValueError):
+        return None

@@ -1,0 +1,246 @@
+"""Separates totals and averages from the records of a table.
+
+A label such as "Total" only makes a row a candidate, because a firm may have that name. A candidate
+that fills the columns of a record is a record. Any other must equal the sum of its rows, or the
+file is refused. A first or last row that equals the sum of all others is a question, whatever its
+label. Only a row that the option ``where`` selects can refuse a file, so the questions are
+collected in ``Doubts``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from decimal import Decimal
+from functools import partial
+from typing import Final, Literal
+
+from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import folded, words
+from scenarios.files.header import Column
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.records import NIL, SECTION, Record, Table
+from scenarios.files.row_totals.sums import (
+    LABEL,
+    SUM,
+    Sums,
+    agrees,
+    amount_of,
+    is_declared,
+    ledgers_of,
+    mismatch,
+    rounding_error,
+    unlike_records,
+)
+from scenarios.support.short_lists import listed
+
+_OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
+_TOTAL: Final = re.compile(f"({SUM}){_OF}")
+STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
+_IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
+"""The fields that total rows fill too, and that therefore can't distinguish them from records."""
+_FIGURES_OF_LOGS: Final = ("quantity", "paid", "received")
+ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
+
+
+class _TotalOrRecordError(OptionNeeded):
+    """The question whether a row is a total. ``others`` are the lines of possible subtotals."""
+
+    def __init__(self, cause: str, record: Record, *others: int) -> None:
+        answers = {str(line): "total" for line in (*others, record.line)}
+        super().__init__(f"{cause}; {ANSWERS}", record.line, lines=answers)
+        self.cause: Final = cause
+
+
+class Doubts:
+    """The rows that only the user can tell from totals. They count as records until ``ask``."""
+
+    def __init__(self) -> None:
+        self.questions: Final[dict[int, _TotalOrRecordError]] = {}
+        self.likely_totals: Final[dict[int, str]] = {}
+        """Their labels, by line."""
+
+    @property
+    def lines(self) -> set[int]:
+        return self.questions.keys() | self.likely_totals.keys()
+
+    def ask(self, selected: Collection[int], options: Reading) -> None:
+        """Raises ``OptionNeeded`` if there is a doubt about one of the ``selected`` lines."""
+        for line, question in self.questions.items():
+            if line in selected:
+                raise question
+        labels = {line: label for line, label in self.likely_totals.items() if line in selected}
+        _doubt_likely_totals(labels, options)
+
+    def warn_if_total_of_groups(
+        self, record: Record, group_columns: list[int], options: Reading
+    ) -> None:
+        """Warn of a questioned row that is left out although it names no other group. It may add up
+        the selected rows too, and show that some are missing."""
+        groups = map(record.at, group_columns)
+        if all(not it or LABEL.search(it) for it in groups):
+            cause = self.questions[record.line].cause
+            options.warn(cause, "to ignore this row", record.line, skip=[record.line])
+
+
+def without_totals(
+    found: Table,
+    columns: tuple[Column, ...],
+    skipped: list[Record],
+    notes: list[int],
+    options: Reading,
+) -> tuple[list[Record], Doubts]:
+    """The records without totals and averages, and the doubts about them. A total may include the
+    rows that are ``skipped``. ``notes`` are the lines of headings and notes. Only the sections that
+    ``where`` selects are judged."""
+    doubts = Doubts()
+    key = next((it.key for it in columns if it.summed), "")
+    labels = {r.line: it for r in found.records if (it := _label(r, key, options)) is not None}
+    plain = [it for it in found.records if it.line not in labels]
+    wanted = options.where.get(SECTION, "")
+    sections = {*map(folded, (wanted, *wanted.split("|")))}
+    chosen = [it for it in found.records if wanted and folded(it.section) in sections]
+    chosen = chosen or list(found.records)
+    peers = [it for it in chosen if it.line not in labels] or plain
+    if not labels or not plain:
+        return list(found.records), doubts
+    numeric, value = {it.key for it in columns if it.numeric}, partial(amount_of, found, key)
+    fields = {it for it in plain[0].cells if all(it in r.cells and r.cells[it].line for r in plain)}
+    sums = Sums(plain, [*notes, *labels], value)
+    chosen_lines = {it.line for it in chosen}
+    for record in [it for it in found.records if it.line in labels]:
+        if _is_complete(record, labels[record.line], fields, numeric):
+            label = labels.pop(record.line)
+            try:
+                if record.line in chosen_lines:
+                    _question_complete(record, label, sums, options)
+            except _TotalOrRecordError as question:
+                doubts.questions[record.line] = question
+    rows = [it for it in found.records if it.line not in labels]
+    others = [it for it in skipped if _label(it, key, options) is None]
+    bounds = [*notes, *labels, *{it.line for it in skipped} - {it.line for it in others}]
+    ledgers = ledgers_of(rows, others, bounds, value)
+    usual = [n for n in range(len(peers[0].row)) if all(it.at(n) for it in peers)]
+    verdicts = {}
+    for record in (it for it in chosen if it.line in labels):
+        try:
+            verdicts[record.line] = _judged(record, labels[record.line], usual, ledgers, options)
+        except _TotalOrRecordError as question:
+            doubts.questions[record.line] = question
+    likely = {line: labels[line] for line, it in verdicts.items() if it == "likely total"}
+    if options.is_strict:
+        doubts.likely_totals.update(likely)
+    else:  # Schema 1 drops them with a warning.
+        _doubt_likely_totals(likely, options)
+    dropped = {line for line, it in verdicts.items() if it != "record"} - doubts.lines
+    if dropped:
+        options.summary.note(f"skipped as totals: line {listed(sorted(dropped))}")
+    return [it for it in found.records if it.line not in dropped], doubts
+
+
+def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
+    if labels:
+        text = f"taken for totals or averages: {listed(map(quoted, labels.values()))}"
+        options.doubt(text, ANSWERS, min(labels), lines={str(line): "total" for line in labels})
+
+
+def _judged(
+    record: Record, label: str, usual: list[int], ledgers: list[Sums], options: Reading
+) -> Literal["record", "likely total", "total"]:
+    """Decide if an incomplete row is a total or a record; records fill the ``usual`` columns."""
+    total, is_plain = ledgers[0].value(record), bool(_TOTAL.fullmatch(words(label)))
+    count = max(it.rows_of(record) for it in ledgers)
+    has_gap = any(record.at(n) in ("", *NIL) for n in usual)
+    if not label:
+        return "total" if count and has_gap else "record"
+    can_be_checked = total and all(it.is_known for it in ledgers)
+    if STATISTIC.fullmatch(words(label)) or (is_plain and not can_be_checked):
+        return "total" if has_gap or (is_plain and "amount" in record.cells) else "likely total"
+    if not total or not re.search(f"(?i){SUM}", label):
+        return "record"
+    if not count:
+        _question_difference(record, label, ledgers[0], options)
+    elif count == 1 and not (has_gap or ledgers[0].closes_group(record)):  # likely a coincidence
+        raise _TotalOrRecordError(f"{quoted(label)} may be a total", record)
+    return "total" if has_gap or is_plain or not count else "likely total"
+
+
+def _question_complete(record: Record, label: str, sums: Sums, options: Reading) -> None:
+    """Report a row that looks like a complete record, but equals the sum of other rows."""
+    count = sums.rows_of(record)
+    if count and _TOTAL.fullmatch(words(label)):
+        text = f"{quoted(label)} is the sum of its rows, but also a complete row"
+        raise _TotalOrRecordError(text, record)
+    if count > 1:
+        options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
+
+
+def _question_difference(record: Record, label: str, sums: Sums, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for a total that differs from its rows. Under schema 1, a difference
+    that their rounding may explain is a warning."""
+    total, expected, count = sums.difference(record)
+    text = f"{quoted(label)} may be a total, but {mismatch(total, expected)}"
+    if options.is_strict or abs(total - expected) > rounding_error(total, count):
+        lines = sums.subtotals(set(), options) if expected > total else []
+        text += f"; subtotals may be on line {listed(lines)}" if lines else ""
+        raise _TotalOrRecordError(f"{text}; look for missing or wrong rows", record, *lines)
+    options.summary.warn(text)
+
+
+def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
+    """Report a last or first row that equals the sum of the others; return whether there is one."""
+    if "time" in table.headers or len(rows) < 3:
+        return False
+    values = [amount_of(table, "amount", it) or Decimal(0) for it in rows]
+    for index in (-1, 0) if len(rows) > 3 else (-1,):
+        record, total = rows[index], values[index]
+        is_sum = agrees(total, sum(values) - total, len(rows) - 1)
+        if is_sum and unlike_records([record.line], rows, options):
+            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the other rows"
+            options.doubt(cause, ANSWERS, record.line, lines={str(record.line): "total"})
+            return True
+    return False
+
+
+def question_timeless(log: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for the rows of a log that have only a label beside their amounts, as
+    a total has in any language. Without a time, they can't be read as payments."""
+    if options.unreadable:
+        return
+    labels = {}
+    for record in log.records:
+        time = record.cells.get("time")
+        if (time and any(map(str.isdecimal, time.text))) or str(record.line) in options.lines:
+            continue
+        own = {key: cell.column for key, cell in record.cells.items() if cell.line}
+        figures = {own[key] for key in (*_IN_TOTALS_TOO, *_FIGURES_OF_LOGS) if key in own}
+        texts = [str(it) for n, it in enumerate(record.row, 1) if it != "" and n not in figures]
+        if figures and len(texts) == 1 and not is_declared(texts[0], options):
+            labels[record.line] = texts[0]
+    if labels:
+        text = f"{listed(map(quoted, dict.fromkeys(labels.values())))} has an amount but no time"
+        text += "; complete the row or, if it is a total"
+        raise OptionNeeded(text, min(labels), lines={str(line): "total" for line in labels})
+
+
+def _label(record: Record, key: str, options: Reading) -> str | None:
+    """A row's label, such as "Total", or None; empty if only the column ``key`` is filled."""
+    if options.lines.get(str(record.line)) == "record":
+        return None
+    filled = [cell for cell in record.row if cell != ""]
+    if len(filled) == 1 and key in record.cells:
+        return ""
+    for cell in (*filled[:1], *(it.value for it in record.cells.values() if it.line)):
+        if isinstance(cell, str) and LABEL.search(cell) and cell not in options.names:
+            return None if is_declared(cell, options) else cell
+    return None
+
+
+def _is_complete(record: Record, label: str, fields: set[str], numeric: set[str]) -> bool:
+    """Whether a row fills all ``fields`` of a record, including one that a total leaves empty."""
+    own = {key: it.value for key, it in record.cells.items() if it.line and it.value not in NIL}
+    is_summary = _TOTAL.fullmatch(words(label)) or STATISTIC.fullmatch(words(label))
+    shared = {*_IN_TOTALS_TOO, *(numeric if is_summary else ())}
+    return fields <= own.keys() and any(
+        key not in shared and value != label for key, value in own.items()
+    )

@@ -1,0 +1,190 @@
+"""Validates faults against the participants, the protocol and the fault budget."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus.errors import ConfigurationError
+from consensus.protocol import PROTOCOLS, is_withheld
+from nodes.byzantine import is_users
+from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint, unknown
+from scenarios.faults import Fault, When
+from scenarios.faults.base import EVENTS
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
+from scenarios.faults.outsider import FORMER_KEYS, Outsider
+from scenarios.faults.process import Diverge
+from scenarios.loading.cross_field_rules.fault_budget import budget_problems, selected_count
+from scenarios.market.genesis import has_assets
+from scenarios.market.genesis_merge import merged
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.newcomers import all_ledger_nodes, newcomers
+from scenarios.plan.seats import has_seat_verbs, register_for_faults
+from scenarios.plan.selectors import corruptible
+from scenarios.schema import Scenario, declared, followers, light_observers, seats
+from scenarios.support.users_classes import find_attack
+from scenarios.syntax.conversion import entries, whole
+
+
+def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[ScenarioError]:
+    """Report faults that conflict with the protocol, the participants or the fault budget."""
+    yield from _protocol(scenario)
+    yield from _opaque(scenario)
+    yield from _users_attacks(scenario)
+    yield from _byzantine_targets(scenario)
+    yield from _divergences(scenario)
+    yield from _outsiders(scenario)
+    yield from _known_clients(scenario)
+    if has_genesis or not has_seat_verbs(scenario):
+        yield from budget_problems(scenario)
+        yield from _membership(scenario)
+    yield from _recovery(scenario)
+
+
+def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report faults that name messages or milestones unknown to the protocol."""
+    protocol = declared(scenario)
+    events = (*EVENTS, *protocol.milestones)
+    for path, fault in entries("faults", scenario.faults, Fault):
+        when = fault.when
+        if isinstance(when, When) and whole(when.event) and when.event not in events:
+            known = f"expected one of {', '.join(events)}, got {quoted(when.event)}"
+            yield ScenarioError(f"{path}.when.event", known + typing_hint(when.event, events))
+        if whole(fault):
+            try:
+                fault.meant_for(protocol).check_messages(protocol)
+                protocol.check_types([when.type] if when and when.type else [])
+            except ValueError as error:
+                yield ScenarioError(path, str(error))
+
+
+def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report observers and membership changes, which an opaque protocol can't prove."""
+    if not declared(scenario).opaque:
+        return
+    reason = "needs certified checkpoints, which this protocol lacks; remove it"
+    if scenario.observers:
+        yield ScenarioError("observers", f"an observer {reason}")
+    for path, fault in entries("faults", scenario.faults, Fault):
+        if isinstance(fault, MembershipFault | ProactiveRecovery):
+            yield ScenarioError(path, f"{fault.kind} {reason}")
+
+
+def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        if whole(fault) and is_users(fault.behaviour) and not is_withheld(fault.behaviour):
+            try:
+                find_attack(fault.behaviour)
+            except ConfigurationError as error:
+                yield ScenarioError(f"{path}.behaviour", str(error))
+
+
+def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
+    ids = corruptible(scenario)
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        if not whole(fault) or not fault.selectors():  # other rules report these
+            continue
+        first, *others = fault.selectors()
+        if fault.traits.NEEDS_PARTNER and not others and selected_count(scenario, first) < 2:
+            problem = f"the behaviour {fault.behaviour} needs at least two validators"
+            yield ScenarioError(path, f"{problem}; list them in `nodes`, or select a larger group")
+        for selector in fault.selectors():
+            plain = ":" not in selector and selector != "primary"
+            if plain and selector not in ids:
+                field = "node" if fault.node is not None else "nodes"
+                message = f'"{selector}" is not a validator, so it cannot be byzantine'
+                yield ScenarioError(f"{path}.{field}", message)
+
+
+def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``diverge`` faults that have no balance to spoil, or whose effect can't be judged."""
+    for path, fault in entries("faults", scenario.faults, Diverge):
+        if not whole(fault):
+            continue
+        if not declared(scenario).family:
+            needed = f"one of {', '.join(PROTOCOLS)}, or a subclass of its replica"
+            yield ScenarioError(path, f"diverge needs {needed}; remove it")
+        elif len(seats(scenario)) == 1:
+            yield ScenarioError(path, "diverge needs other validators to differ from; add some")
+        elif not has_assets(scenario):
+            yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
+        # Names of no node at all are reported with those of all other faults.
+        others = {*client_parties(scenario), *(node.id for node in light_observers(scenario))}
+        others |= set(newcomers(scenario).parties)
+        others -= {node.id for node in all_ledger_nodes(scenario)}
+        for selector in fault.selectors():
+            if selector in others:
+                message = f'"{selector}" keeps no ledger, so it cannot diverge; name a validator'
+                yield ScenarioError(path, message)
+
+
+def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report outsiders that don't speak the protocol, or that use the name of no validator."""
+    for path, fault in entries("faults", scenario.faults, Outsider):
+        if not declared(scenario).speaks_pbft_or_qbft:
+            problem = "an outsider can forge only the messages of pbft and qbft"
+            yield ScenarioError(path, f"{problem}; choose one of them, or remove the fault")
+        if whole(fault) and fault.impersonates is not None:
+            names = ["primary", FORMER_KEYS, *(node.id for node in all_ledger_nodes(scenario))]
+            yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
+
+
+def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``clients`` of Byzantine faults that are no parties."""
+    parties = [party.id for party in merged(scenario).parties]
+    parties += newcomers(scenario).parties
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        for place, party in entries(f"{path}.clients", fault.clients, str):
+            yield from unknown(place, "party", party, parties)
+
+
+def _non_member(
+    path: str, name: str | None, members: list[str], removed_by: dict[str, str]
+) -> Iterator[ScenarioError]:
+    """Report a name that is not in ``members``. ``removed_by`` maps each former validator to the
+    fault or verb that removed it."""
+    if name in removed_by and name not in members:
+        problem = f'"{name}" is no longer a validator at this time'
+        yield ScenarioError(path, f"{problem}, because {removed_by[name]} removes it")
+    else:
+        yield from unknown(path, "validator", name, members)
+
+
+def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report additions of non-observers, and removals or key rotations of non-members."""
+    register, changes = register_for_faults(scenario)
+    removed_by: dict[str, str] = {}
+    for change in changes:
+        members, path, body = list(register.members), change.source, change.body
+        if change.fault is not None and isinstance(body, ValidatorUpdate):
+            yield from _non_member(f"{path}.proposer", change.sender or None, members, removed_by)
+            if body.change != "add":
+                yield from _non_member(f"{path}.node", body.validator, members, removed_by)
+            elif problem := _addition_problem(scenario, body.validator, members):
+                yield ScenarioError(f"{path}.node", problem)
+                continue
+        register.enter(body)
+        removed_by |= {id_: path for id_ in members if id_ not in register.members}
+
+
+def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
+    """The reason why ``add-validator`` can't add a node; empty if it can."""
+    observers = [observer.id for observer in followers(scenario)]
+    if node in members:
+        return f'"{node}" is already a validator'
+    if any(observer.id == node for observer in light_observers(scenario)):
+        return f'"{node}" is a light observer: it has no ledger to vote on'
+    if node not in observers:
+        hint = did_you_mean(node, observers) or "; the verb `admit` needs no observer"
+        return f'"{node}" is not in [[observers]], so it cannot be added{hint}'
+    return ""
+
+
+def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``rotate-key`` combined with proactive recovery, which manages keys itself."""
+    recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
+    rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
+    if recovering and rotating:
+        message = f"{recovering[0]} already rotates keys; remove one of the two faults"
+        yield ScenarioError(rotating[0], message)

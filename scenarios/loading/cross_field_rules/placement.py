@@ -1,0 +1,138 @@
+"""Keeps a default city, or a city's spelling, from deciding what a fault of a city hits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.errors import ScenarioError, quoted
+from scenarios.loading.cross_field_rules.similar_names import similar_pairs
+from scenarios.places.cities import client_cities, investor_cities, node_cities, party_cities
+from scenarios.plan.attackers import hostile_parties
+from scenarios.plan.clients import fault_selectors, sending_parties
+from scenarios.plan.newcomers import newcomers
+from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario, ledger_nodes, seats
+from scenarios.support.short_lists import listed
+from scenarios.syntax.conversion import whole
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+
+_NODE_REMEDY = 'give each a city, like city = "NAME", or place all validators with cities = [...]'
+_PARTY_REMEDY = (
+    'give each a city, like city = "NAME", in genesis.parties or genesis.crowds, or fill in its '
+    'cell in the column "City" of the file of balances'
+)
+
+
+def occupied_cities(scenario: Scenario) -> list[str]:
+    """The cities that a fault may name."""
+    if scenario.meanings.stated_cities:
+        placed = [*node_cities(scenario).values(), *party_cities(scenario).values()]
+        placed += (party.city for party in newcomers(scenario).parties.values())
+        return list(dict.fromkeys(filter(None, placed)))
+    # If all validators are in one city, the user has probably forgotten to place them.
+    cities = dict.fromkeys(node.city for node in seats(scenario))
+    if len(cities) > 1:
+        cities |= dict.fromkeys(client_cities(scenario).values())
+    return list(filter(whole, cities))
+
+
+def missing_cities(scenario: Scenario) -> Iterator[str]:
+    """Yield the reasons why no fault of an otherwise valid scenario can select a city."""
+    if not scenario.meanings.stated_cities:
+        return
+    nodes = unplaced_nodes(scenario)
+    if nodes:
+        yield f"these nodes have no city: {listed(nodes)}; {_NODE_REMEDY}"
+    # A node's party will inherit the city that the node gets.
+    if parties := [party for party in _unplaced_senders(scenario) if party not in nodes]:
+        yield f"these active parties have no city: {listed(parties)}; {_party_remedy(scenario)}"
+
+
+def placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report the first fault that selects a city, if it is unknown who is there."""
+    if path := _first_city_fault(scenario):
+        for reason in missing_cities(scenario):
+            yield ScenarioError(path, f"can't select a city, because {reason}", only_new_runs=True)
+
+
+def city_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield the doubts about who is in a city, if a fault selects one."""
+    if not _first_city_fault(scenario):
+        return
+    yield from _similar_cities(scenario)
+    if not scenario.meanings.stated_cities:
+        yield from _assumptions(scenario)
+
+
+def _similar_cities(scenario: Scenario) -> Iterator[str]:
+    """Warn of cities whose names are so alike that one may be a misspelling of the other."""
+    # Other warnings cover the spellings that have the same key.
+    cities = {city_key(city): city for city in occupied_cities(scenario)}
+    pairs = [f"{quoted(one)} and {quoted(other)}" for one, other in similar_pairs(cities.values())]
+    if pairs:
+        yield (
+            "similar names count as different cities, so a fault of one spares the other: "
+            f"{listed(pairs)}; if they are one city, use one spelling"
+        )
+
+
+def _assumptions(scenario: Scenario) -> Iterator[str]:
+    """Yield the assumptions on which the faults of cities rest before schema 4."""
+    nodes = unplaced_nodes(scenario)
+    if nodes:
+        yield _assumed(nodes, DEFAULT_NODE_CITY, _NODE_REMEDY)
+    clients = investor_cities(scenario) | client_cities(scenario)
+    by_city: dict[str, list[str]] = {}
+    for party in _unplaced_senders(scenario):
+        if party not in nodes:
+            by_city.setdefault(clients[party], []).append(party)
+    for city, parties in by_city.items():
+        yield _assumed(parties, city, _party_remedy(scenario))
+    own = {party.id for party in scenario.genesis.parties if party.city}
+    for party, city in node_cities(scenario).items():
+        if party not in own and city_key(clients.get(party, city)) != city_key(city):
+            yield (
+                f"by genesis.include, the party {party} is in {clients[party]}, but its validator "
+                f"is in {city}; state the party's city, or set schema = 4"
+            )
+    # ``placement_warnings`` reports the spellings that differ among the nodes.
+    of_nodes = [node.city for node in ledger_nodes(scenario)]
+    spelled = {city_key(city): city for city in of_nodes}
+    for city in dict.fromkeys(clients.values()):
+        first = spelled.setdefault(city_key(city), city)
+        if city != first and city not in of_nodes:
+            yield (
+                f"{quoted(first)} and {quoted(city)} count as two cities, so a fault of one spares "
+                "the other; use one spelling, or set schema = 4"
+            )
+
+
+def unplaced_nodes(scenario: Scenario) -> list[str]:
+    """The validators and full observers that have no city of their own."""
+    return [node.id for node in ledger_nodes(scenario) if node.city is DEFAULT_NODE_CITY]
+
+
+def _unplaced_senders(scenario: Scenario) -> list[str]:
+    unplaced = [party for party, city in party_cities(scenario).items() if not city]
+    if not unplaced:
+        return []  # Planning a large market takes seconds.
+    senders = {*sending_parties(scenario, plan_of(scenario)), *hostile_parties(scenario)}
+    return [party for party in unplaced if party in senders]
+
+
+def _party_remedy(scenario: Scenario) -> str:
+    if any(party.city for party in scenario.genesis.parties):
+        return _PARTY_REMEDY
+    # No file has placed a party, so the register may have a column that is not read.
+    return f'{_PARTY_REMEDY}; if it is filled in, set meanings = {{ City = "city" }}'
+
+
+def _first_city_fault(scenario: Scenario) -> str:
+    """The path of the first field that selects a city; empty if none does."""
+    return next((path for path, name in fault_selectors(scenario) if name.startswith("city:")), "")
+
+
+def _assumed(ids: list[str], city: str, remedy: str) -> str:
+    return (
+        f"a fault selects a city, and these are in {city} only by default: {listed(ids)}; {remedy}"
+    )

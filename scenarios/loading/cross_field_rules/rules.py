@@ -1,0 +1,347 @@
+"""Cross-field validation of a scenario.
+
+Values that failed conversion (``FAILED``) are skipped and the rest is still checked, so that the
+author sees all errors at once.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from itertools import chain
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from consensus.protocol import is_withheld
+from consensus.types import Bound, max_faulty
+from nodes.ledger.genesis import Genesis
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint
+from scenarios.faults import Fault
+from scenarios.faults.membership import ProactiveRecovery
+from scenarios.loading.cross_field_rules.clients import reply_problems, room_problems
+from scenarios.loading.cross_field_rules.expect import expect_problems
+from scenarios.loading.cross_field_rules.faults import fault_problems
+from scenarios.loading.cross_field_rules.genesis import checked_genesis
+from scenarios.loading.cross_field_rules.latencies import (
+    latency_problems,
+    status_interval_problems,
+    valid_matrix,
+)
+from scenarios.loading.cross_field_rules.leaders import leader_problems
+from scenarios.loading.cross_field_rules.observers import observer_problems
+from scenarios.loading.cross_field_rules.placement import (
+    missing_cities,
+    occupied_cities,
+    placement_problems,
+    unplaced_nodes,
+)
+from scenarios.loading.cross_field_rules.protocol import protocol_problems
+from scenarios.loading.cross_field_rules.reliability import reliability_problems
+from scenarios.loading.cross_field_rules.schedule import schedule_problems
+from scenarios.loading.cross_field_rules.sites import entry_problems, standby_problems
+from scenarios.market.genesis import cheap_keys
+from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
+from scenarios.places.sites import standby_cities
+from scenarios.plan.attackers import busy_problems, client_problems
+from scenarios.plan.clients import fault_selectors
+from scenarios.plan.membership import council_secretary
+from scenarios.plan.newcomers import governance_verbs, newcomers
+from scenarios.plan.node_names import NodeNames
+from scenarios.plan.owners import owners
+from scenarios.plan.remedies import names_of
+from scenarios.plan.submissions import context_of, revocation_problems, submissions
+from scenarios.schema import Scenario, Validator, declared, last_planned_us, ledger_nodes, seats
+from scenarios.support.keys import Keys
+from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.table import SELECTOR_WORDS
+from scenarios.values.units import CLOCK_DAY_US, parse_hours, show_duration
+from scenarios.workload import Workload
+from scenarios.workload.evidence import EvidenceDesk
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
+
+_ENDLESS_US: Final = 10**18
+
+
+def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[ScenarioError]:
+    """All cross-field errors of a scenario. An invalid genesis skips the checks that need it.
+
+    ``invalid`` are the paths of the values that failed conversion; they get no second error.
+    """
+    has_duration = whole(scenario.duration)
+    scenario = _with_stand_ins(scenario)
+    keys = cheap_keys(scenario)
+    # If such a file was refused, it is unknown which accounts, parties and cities exist.
+    files = ("genesis.balances.", "genesis.parties.")
+    is_complete = not any(f"{path}.".startswith(files) for path in invalid)
+    genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
+    if whole(scenario.consensus) and is_withheld(scenario.consensus.protocol):
+        # Most other rules need the protocol's declaration, and a reader uses only the genesis.
+        needed = (*_validators(scenario), *genesis_problems)
+        return [error for error in needed if error.path not in invalid]
+    matrix = valid_matrix(scenario)
+    found = [
+        *_validators(scenario),
+        *latency_problems(scenario, has_clients=genesis is not None),
+        *protocol_problems(scenario, genesis, keys),
+        *leader_problems(scenario),
+        *_consensus(scenario),
+        *schedule_problems(scenario),
+        *reply_problems(scenario),
+        *entry_problems(scenario),
+        *standby_problems(scenario, has_clients=genesis is not None and bool(seats(scenario))),
+        *_times(scenario),
+        *genesis_problems,
+        *observer_problems(scenario, genesis),
+        *(_fault_nodes(scenario) if is_complete else ()),
+        *fault_problems(scenario, has_genesis=genesis is not None),
+        *(
+            _workloads(scenario, genesis, keys, has_duration=has_duration)
+            if genesis is not None
+            else ()
+        ),
+        *expect_problems(scenario, genesis),
+        *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
+    ]
+    if not (found or invalid):  # Only a valid scenario has a plan, which shows who sends.
+        found += placement_problems(scenario)
+    # A wrong node gets one error: the last, whose rule knows which nodes fit the kind of fault.
+    last = {error.path: error for error in found if error.path.endswith(".node")}
+    return [it for it in found if it.path not in invalid and last.get(it.path, it) is it]
+
+
+def outage_problems(scenario: Scenario) -> list[ScenarioError]:
+    """The errors that a valid scenario can get from other targets and times of its outages."""
+    errors = [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
+    return errors or list(placement_problems(scenario))
+
+
+def _with_stand_ins(scenario: Scenario) -> Scenario:
+    """Replace an invalid name or duration with a placeholder, so that validation can continue."""
+    changes: dict[str, Any] = {}
+    if not whole(scenario.name):
+        changes["name"] = "unnamed"
+    if not whole(scenario.duration):
+        changes["duration"] = _ENDLESS_US
+    return msgspec.structs.replace(scenario, **changes)
+
+
+def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
+    if scenario.validators == ():
+        yield ScenarioError(
+            "validators", "expected at least one validator; four tolerate one fault"
+        )
+    seen: dict[str, str] = {}
+    nodes = chain(
+        entries("validators", scenario.validators, Validator),
+        entries("observers", scenario.observers, Validator),
+    )
+    for path, validator in nodes:
+        if not whole(validator.id):
+            continue
+        if validator.id in seen:
+            yield ScenarioError(
+                f"{path}.id", f'duplicate id "{validator.id}"; {seen[validator.id]} also has it'
+            )
+        if validator.id in SELECTOR_WORDS:
+            yield ScenarioError(f"{path}.id", f'"{validator.id}" is reserved for fault selectors')
+        seen.setdefault(validator.id, path)
+
+
+def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
+    settings = scenario.consensus
+    if settings.window < 2 * settings.checkpoint_interval:
+        need = 2 * settings.checkpoint_interval
+        wanted = f"expected at least {need} (twice `checkpoint_interval`)"
+        yield ScenarioError("consensus.window", f"{wanted}, got {settings.window}")
+    for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
+        if getattr(settings, name) == 0:
+            yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
+    yield from status_interval_problems(scenario)
+
+
+def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
+    hours, extension_us = scenario.calendar.hours, scenario.calendar.extension
+    if not extension_us:
+        return
+    if hours is None:
+        remedy = 'expected opening hours such as "07:00-18:00"'
+        yield ScenarioError("calendar.hours", f"calendar.extension needs a close; {remedy}")
+    elif extension_us > (left_us := CLOCK_DAY_US - parse_hours(hours)[1]):
+        remedy = f"expected at most {show_duration(left_us)} after the hours {hours}"
+        yield ScenarioError("calendar.extension", f"a day can't cross midnight; {remedy}")
+
+
+def _times(scenario: Scenario) -> Iterator[ScenarioError]:
+    if scenario.duration == 0:
+        yield ScenarioError("duration", "expected a duration above zero")
+    if scenario.calendar.day == 0:
+        yield ScenarioError("calendar.day", "expected a duration above zero")
+    elif text := scenario.calendar.hours:
+        opens_us, closes_us = OpeningHours(text, scenario.calendar.day).of_day(0)
+        if opens_us == closes_us:
+            yield ScenarioError("calendar.day", "the day is too short to contain calendar.hours")
+    yield from _extension(scenario)
+    for path, fault in entries("faults", scenario.faults, Fault):
+        for name in ("at", "until"):
+            value = getattr(fault, name)
+            if isinstance(value, int) and value > last_planned_us(scenario):
+                yield ScenarioError(
+                    f"{path}.{name}", "this time is after the end of the run; raise duration"
+                )
+
+
+def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> str:
+    """An error message if a selector cannot be satisfied, otherwise ""."""
+    validators = seats(scenario)
+    kind, _, rest = selector.partition(":")
+    if selector == "primary" or selector in names.ids:
+        return ""
+    if ids := names.called(selector):
+        return f"{quoted(selector)} is the name of {' and '.join(ids)}; give one id"
+    if kind == "city" and rest in standby_cities(scenario):
+        return ""
+    if any(selector in group_selectors(node) for node in newcomers(scenario).nodes.values()):
+        return ""
+    if kind == "random" and (rest == "f" or rest.isdecimal()):
+        return _random_problem(rest, len(validators), declared(scenario).fault_bound)
+    if kind == "city" and scenario.meanings.stated_cities:
+        known = occupied_cities(scenario)
+        if rest in known or unplaced_nodes(scenario):  # ``placement_problems`` reports those
+            return ""
+        return f"no validator or party has the city {quoted(rest)}{did_you_mean(rest, known)}"
+    if kind in ("role", "city") and rest:
+        known = sorted(
+            {it.role for it in validators} if kind == "role" else occupied_cities(scenario)
+        )
+        hint = did_you_mean(rest, known)
+        return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
+    known = [*(node.id for node in ledger_nodes(scenario)), "primary"]
+    what = "node" if "." in selector else "validator"
+    groups = {
+        getattr(it, kind): f"{kind}:{getattr(it, kind)}"
+        for kind in ("role", "city")
+        for it in validators
+    }
+    with_id = ".".join(map(names.selector, selector.rsplit(".", 1)))  # as in "East Bank.desk"
+    hint = typing_hint(selector, () if "." in selector else [*known, *groups])
+    hint = hint or typing_hint(with_id, names.ids)
+    for name, group in groups.items():
+        hint = hint if name in known else hint.replace(f'"{name}"', f'"{group}"')
+    for full_name in dict(names.named).values():
+        # A typed fault ends a name at its first space.
+        if not hint and selector.lower() in full_name.lower().split():
+            hint = f'; a name with spaces is written like "{full_name}", in quotes'
+    hint = hint or typing_hint(selector, dict(names.named).values())
+    hint = hint or did_you_mean(selector, names.ids if what == "node" else known)
+    if "," in selector or selector.isdecimal():  # as in a typed fault
+        hint = '; for several, write nodes = ["a", "b"] or node = "random:2"'
+    return f'unknown {what} "{selector}"{hint}'
+
+
+def _random_problem(count: str, n: int, fault_model: Bound) -> str:
+    if count == "f":
+        problem = f"f is 0 with {n} validators, so random:f selects no node"
+        return "" if max_faulty(n, fault_model) else problem
+    if int(count) > n:
+        return f"random:{count} selects more validators than the scenario has; it has {n}"
+    return ""
+
+
+def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
+    names, owned = NodeNames.of(scenario), owners(scenario)
+    for path, selector in fault_selectors(scenario):
+        if not selector.startswith((OWNER, ALL_VALIDATORS)):
+            if problem := _selector_problem(selector, scenario, names):
+                yield ScenarioError(path, problem)
+        elif not re.fullmatch(r"faults\[\d+\]\.nodes?(\[\d+\])?", path):
+            group = "an owner; list its validators"
+            if selector == ALL_VALIDATORS:
+                group = f"{ALL_VALIDATORS}; list their ids"
+            yield ScenarioError(path, f"only node and nodes can name {group}")
+        elif selector != ALL_VALIDATORS and (owner := selector.removeprefix(OWNER)) not in owned:
+            hint = did_you_mean(names.selector(owner), owned)
+            yield ScenarioError(path, f"unknown owner {quoted(owner)}{hint}")
+
+
+def selectable_cities(scenario: Scenario) -> list[str]:
+    """The cities that a new fault of a valid scenario can select."""
+    return [] if any(missing_cities(scenario)) else occupied_cities(scenario)
+
+
+def _workloads(
+    scenario: Scenario, genesis: Genesis, keys: Keys, *, has_duration: bool
+) -> Iterator[ScenarioError]:
+    yield from client_problems(scenario, genesis)
+    revoked = list(revocation_problems(scenario, genesis))
+    yield from revoked
+    sound = has_duration and not revoked
+    context = replace(context_of(scenario, genesis, keys), has_duration=has_duration)
+    for place, workload in entries("workload", scenario.workload, Workload):
+        if not _readable(workload):
+            sound = False
+            continue
+        for problem in workload.problems(context):
+            sound = False
+            yield replace(problem, path=f"{place}.{problem.path}" if problem.path else place)
+    if sound and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
+        yield from _recovery_proposer(scenario, genesis, keys)
+        yield from _evidence_senders(scenario, genesis, keys)
+        yield from room_problems(scenario, genesis, keys)
+        if any(verb.move for verb in governance_verbs(scenario)):
+            yield from _emptied_accounts(scenario, genesis, keys)
+        yield from busy_problems(scenario, submissions(scenario, genesis, keys))
+
+
+def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report a workload that goes on with an account after a ``move`` has emptied it. Verbs and
+    ``trades`` follow the move, and a script names its accounts itself."""
+    left: set[str] = set()
+    for step in submissions(scenario, genesis, keys):
+        if step.lane and step.type == "ACCOUNT_OPEN":
+            left.update(step.lane.accounts[:-1])
+        if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
+            continue
+        if accounts := left.intersection(names_of(step, None)):
+            problem = f"its {step.type} uses {min(accounts)}, which a `move` has emptied"
+            remedy = "end the workload before the move, or leave that investor out"
+            yield ScenarioError(f"workload[{step.workload}]", f"{problem}; {remedy}")
+            return
+
+
+def _readable(workload: Workload) -> bool:
+    """Whether a workload is complete enough to validate: only arrays of tables may have errors."""
+    values = [getattr(workload, name) for name in workload.__struct_fields__]
+    return all(whole(value) or _holds_tables(value) for value in values)
+
+
+def _holds_tables(value: Any) -> bool:
+    return isinstance(value, tuple) and any(isinstance(item, msgspec.Struct) for item in value)
+
+
+def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report proactive recovery without an idle validator party to propose key rotations."""
+    for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
+        if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
+            remedy = "add a validator, or remove one validator's party from [[workload]]"
+            problem = (
+                "proactive recovery needs a validator whose party sends nothing else, "
+                "to propose the key rotations"
+            )
+            yield ScenarioError(path, f"{problem}; {remedy}")
+
+
+def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report ``evidence`` workloads whose party also sends other transactions."""
+    workloads = list(entries("workload", scenario.workload, EvidenceDesk))
+    busy = {item.party for item in submissions(scenario, genesis, keys)} if workloads else set()
+    for path, workload in workloads:
+        if workload.from_ in busy:
+            remedy = "choose a party that sends nothing else"
+            yield ScenarioError(
+                f"{path}.from", f'"{workload.from_}" already sends another workload; {remedy}'
+            )
+        busy.add(workload.from_)

@@ -1,0 +1,176 @@
+"""Expands an auction with ``repeat`` into a programme: one auction and one series for each issue.
+
+The first auction and its series stay as they are written. The later ones are numbered copies
+(``BILL-02``) at the end of ``workload`` and ``genesis.series``, so the file's own entries keep
+their positions. A loaded scenario has no ``repeat`` left, and only messages use ``copy_of``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.instruments.validation import LATEST_YEAR
+from scenarios.errors import ScenarioError
+from scenarios.loading.cross_field_rules.genesis import checked_genesis
+from scenarios.loading.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered
+from scenarios.market.genesis import cheap_keys
+from scenarios.market.genesis_merge import merged, overlay
+from scenarios.market.raw_genesis import RawGenesis
+from scenarios.plan.timetable import timetable_of
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.raw import Raw, table_at, tables
+from scenarios.tables.genesis_spec import GenesisSpec, SeriesSpec
+from scenarios.workload.auction import MAX_ID, MAX_REPEATS, Auction
+from scenarios.workload.base import Workload
+from scenarios.workload.coupons import Coupons
+
+_ENTRY: Final = re.compile(r"((?:workload|genesis\.series)\[\d+\])(.*)", re.DOTALL)
+
+
+class Programmes:
+    """The programmes of one document. Call ``declare_series`` before data files are read, and
+    ``expand`` on the converted scenario."""
+
+    def __init__(self, document: Raw) -> None:
+        self.errors: Final[list[ScenarioError]] = []
+        self.auctions: Final[dict[str, list[Auction]]] = {}
+        """The path of each repeated auction -> all auctions of its programme."""
+        self._document: Final = document
+        self.declared: Final[dict[str, str]] = {}
+        """The id of each later series -> the id of the first."""
+        self._origins: Final[dict[str, tuple[str, str]]] = {}
+        """The path of each copy -> the path of the file's entry, and the copy's id."""
+
+    def declare_series(self) -> None:
+        """Add the id, instrument and currency of each later series to the document, so that data
+        files and face values can name it. What the file states for such a series stays."""
+        genesis = RawGenesis(self._document)
+        known = genesis.merged("series")
+        for auction in tables(self._document, "workload"):
+            first = known.get(str(auction.get("series")))
+            count = table_at(auction, "repeat").get("count")
+            if first is None or type(count) is not int or count > MAX_REPEATS:
+                continue
+            table = self._document.get("genesis")
+            listed = table.setdefault("series", []) if isinstance(table, dict) else None
+            if not isinstance(listed, list):
+                return
+            own = {str(it.get("id")): n for n, it in enumerate(listed) if isinstance(it, dict)}
+            origin = f"genesis.series[{own[first['id']]}]" if first["id"] in own else "genesis"
+            shared = {key: first[key] for key in ("instrument",) if key in first}
+            shared["currency"] = genesis.currency_of(first)
+            for number in range(2, count + 1):
+                id_ = numbered(first["id"], number)
+                self.declared[id_] = first["id"]
+                if id_ in own:
+                    listed[own[id_]] = shared | listed[own[id_]]
+                else:
+                    self._origins[f"genesis.series[{len(listed)}]"] = origin, id_
+                    listed.append({"id": id_, **shared})
+
+    def expand(self, scenario: Scenario, *, is_sound: bool) -> Scenario:
+        """Return the scenario with all auctions and series, and add to ``errors``. Unless the
+        document was read without errors (``is_sound``), dates are unreliable: the later series then
+        keep those of the first, which suffices to find the remaining errors."""
+        found = entries("workload", scenario.workload, Auction)
+        repeated = [(path, it, it.repeat) for path, it in found if it.repeat is not None]
+        if not (repeated or self.declared) or not whole(scenario.genesis):
+            return scenario
+        known = {it.id: it for it in merged(scenario).series}
+        if not known.keys() >= self.declared.keys() | set(self.declared.values()):
+            return scenario  # the conversion has reported why they are missing
+        series = {id_: copy_of(known[first], id_) for id_, first in self.declared.items()}
+        workloads = [self._without_repeat(it) for it in scenario.workload]
+        draft = replace(_with_series(scenario, series), workload=tuple(workloads))
+        if not is_sound or not self._has_dates(draft):
+            return draft
+        timetable = timetable_of(draft)
+        for path, first, repeat in repeated:
+            is_late = any(getattr(first, name) > scenario.duration for name in TIMES)
+            if is_late or first.series not in RawGenesis(self._document).series_units():
+                continue  # validation reports it
+            schedule = AuctionSchedule(first, repeat, timetable)
+            if error := self._refusal(path, schedule, known, scenario):
+                self.errors.append(error)
+                continue
+            self.auctions[path] = [first]
+            for number in range(2, repeat.count + 1):
+                auction = schedule.auction(number)
+                series[auction.series] = schedule.dated(series[auction.series], number)
+                self._origins[f"workload[{len(workloads)}]"] = path, auction.id
+                self.auctions[path].append(auction)
+                workloads.append(auction)
+        return replace(_with_series(scenario, series), workload=tuple(workloads))
+
+    def located(self, errors: list[ScenarioError]) -> list[ScenarioError]:
+        """Move the errors of copies to the file's own entries, unless the field has one already."""
+        found, paths = [], {it.path for it in errors}
+        for error in errors:
+            entry = _ENTRY.fullmatch(error.path)
+            if entry is None or entry[1] not in self._origins:
+                found.append(error)
+                continue
+            origin, id_ = self._origins[entry[1]]
+            if (path := origin + entry[2]) not in paths:
+                paths.add(path)
+                found.append(replace(error, path=path, message=f"for {id_}: {error.message}"))
+        return found
+
+    def _has_dates(self, scenario: Scenario) -> bool:
+        """Whether the calendar and the series other than the later ones are valid."""
+        series = enumerate(scenario.genesis.series)
+        later = tuple(f"genesis.series[{n}]" for n, it in series if it.id in self.declared)
+        errors = checked_genesis(scenario, cheap_keys(scenario))[1]
+        return bool(scenario.calendar.day) and all(it.path.startswith(later) for it in errors)
+
+    def _without_repeat(self, workload: Workload) -> Workload:
+        """A workload of the file as it is loaded. To service a first series is to service all."""
+        if isinstance(workload, Coupons):
+            later = (id_ for id_, first in self.declared.items() if first in workload.series)
+            return replace(workload, series=tuple(dict.fromkeys((*workload.series, *later))))
+        return replace(workload, repeat=None) if isinstance(workload, Auction) else workload
+
+    def _refusal(
+        self, path: str, schedule: AuctionSchedule, known: Collection[str], scenario: Scenario
+    ) -> ScenarioError | None:
+        """The reason why an auction can't be repeated, if there is one."""
+        first, count = schedule.first, schedule.repeat.count
+        if first.series not in known:
+            message = f"a repeated auction needs {first.series} in genesis.series, not in a script"
+            return ScenarioError(f"{path}.series", message)
+        if first.series in (*self.declared, *(it[0].series for it in self.auctions.values())):
+            message = f"{first.series} belongs to another programme; give each its own series"
+            return ScenarioError(f"{path}.series", message)
+        ids = {numbered(first.id, number) for number in range(2, count + 1)}
+        for place, other in entries("workload", scenario.workload, Auction):
+            if place != path and (other.id in ids or other.id == first.id):
+                message = f'duplicate auction id "{other.id}"; {place} also has it'
+                return ScenarioError(f"{path}.id", message)
+        for field, name in (("id", first.id), ("series", first.series)):
+            if len(last := numbered(name, count)) > MAX_ID:
+                message = f'the id "{last}" would have more than {MAX_ID} characters'
+                return ScenarioError(f"{path}.{field}", message)
+        if schedule.timetable.date_at(max(getattr(first, it) for it in TIMES)).year > LATEST_YEAR:
+            return ScenarioError(f"{path}.repeat", f"the auction is after the year {LATEST_YEAR}")
+        times_us = [schedule.auction(number).settles for number in range(1, count + 1)]
+        if times_us[-1] <= scenario.duration:
+            return None
+        fitting = sum(it <= scenario.duration for it in times_us)
+        day = schedule.timetable.date_at(times_us[-1])
+        message = f"auction {count} settles on {day}, after the end of the run"
+        remedy = f"raise duration, or lower count to {fitting}"
+        return ScenarioError(f"{path}.repeat.count", f"{message}; {remedy}")
+
+
+def _with_series(scenario: Scenario, copies: dict[str, SeriesSpec]) -> Scenario:
+    """Complete the declared series of a scenario; the fields that they state take precedence."""
+    genesis = scenario.genesis
+    stated = GenesisSpec(series=genesis.series)
+    complete = {it.id: it for it in overlay(GenesisSpec(series=(*copies.values(),)), stated).series}
+    series = tuple(complete[it.id] for it in genesis.series)
+    return replace(scenario, genesis=replace(genesis, series=series))

@@ -1,0 +1,240 @@
+"""Changes by hand: options such as ``--validators``, and commands typed into the dashboard.
+
+A scenario's expectations were written for the unchanged run, so such a change moves them to
+``expect.advisory``, where they are still judged, but decide no exit code.
+The options reach the loader among the overrides, as ``--validators=10`` and ``--fault=LINE``,
+so that everything that passes overrides on supports them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import count, cycle, islice
+from typing import Any, Final
+
+from msgspec.structs import asdict, replace
+
+from scenarios.errors import ScenarioError, quoted
+from scenarios.loading.cross_field_rules.fault_budget import budget_problems
+from scenarios.plan.clients import fault_selectors
+from scenarios.plan.node_names import NodeNames
+from scenarios.schema import Scenario
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
+from scenarios.syntax.overrides import Setting, for_shell, parse_setting
+from scenarios.syntax.raw import array_at, table_at, tables
+from scenarios.syntax.shorthands import node_ids
+from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated
+
+SANDBOX: Final = "sandbox"
+"""The shipped market for runs that name no scenario."""
+OPEN_ENDED: Final = (SANDBOX, "programme")
+"""The shipped markets whose first workload goes on past added faults, and while a user watches."""
+
+VALIDATORS: Final = "--validators"
+FAULT: Final = "--fault"
+RATE: Final = "--rate"
+DURATION: Final = "--duration"
+"""With ``RATE``, this option changes the first workload that has a rate (``load_options``)."""
+LIMIT: Final = "--limit"
+"""``--limit=TEXT`` adds an expectation. It comes last, so that the other options leave it alone."""
+LIVE: Final = "--live"
+"""``--live=45m`` sets a duration which, unlike a stated one, a late fault may extend."""
+DEFAULT_AT: Final = "5s"
+
+
+class Note(str):
+    """A message of the loader that says what an option did, and is no warning."""
+
+
+def changed_by_hand(scenario: Scenario) -> Scenario:
+    """The scenario in which only safety, money, liveness and the user's checks can fail a run.
+
+    A missed step, or a missed ``balance``, ``receipts``, ``obligations``, ``refusals`` or
+    ``metric``, gives the verdict ``!``, which is ``unmet`` under ``--vary``; JUnit skips its case.
+    A missed limit on views, heights or messages, or another key such as ``within``, is only named
+    in the summary's row ``set aside``. ``--verbose`` also lists those that were met.
+    """
+    expect = scenario.expect
+    moved = stated(expect.with_advisory())
+    names = tuple(dict.fromkeys((*(expect.set_aside or ()), *moved)))
+    advisory = ExpectAdvisory(**moved) if moved else None
+    expect = replace(expect, set_aside=names, advisory=advisory, **asdict(ExpectAdvisory()))
+    return replace(scenario, expect=expect)
+
+
+def _make_advisory(expect: dict[str, Any], key: str) -> None:
+    value = expect.pop(key)
+    if key in LISTS and isinstance(value, list):  # a saved scenario can have entries in both
+        value = [*array_at(expect, "advisory", key), *value]
+    expect["advisory"] = table_at(expect, "advisory") | {key: value}
+
+
+def as_option(override: str) -> str:
+    """An override as the command line has it."""
+    setting = parse_setting(override)
+    if setting.path in (VALIDATORS, FAULT, RATE, DURATION):
+        return shell.join((setting.path, setting.value))
+    return f"--set {for_shell(override)}"
+
+
+def example(kind: str) -> str:
+    """The options that try a kind of fault in the sandbox."""
+    from scenarios.loading.stage1_read.fault_line import EXAMPLES
+
+    option = f'{FAULT} "{kind} {EXAMPLES[kind]}"'
+    needs_spare = kind in ("remove-validator", "proactive-recovery")
+    return f"{option} {VALIDATORS} 5" if needs_spare else option
+
+
+class HandChanges:
+    """Applies the options to a raw document."""
+
+    def __init__(self, document: dict[str, Any]) -> None:
+        self._document: Final = document
+        self._is_changed = False
+        self._kinds: Final[dict[str, str]] = {}
+        self._removed: list[Any] = []
+        self.lines: Final[dict[str, str]] = {}
+        """The line of each added fault, by its path."""
+        self._limits: Final[dict[str, str]] = {}
+        self.load: Final[dict[str, str]] = {}
+        """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
+        self.notes: Final[list[str]] = []
+
+    def apply(self, setting: Setting) -> bool:
+        """Apply an override if it is one of the options. Raises ``ScenarioErrors``."""
+        option, value = setting.field, setting.value
+        if option.startswith((FAULT, "faults[")):  # these need an array of tables
+            self.read_fault_lines()
+        if option == LIVE:
+            self._document["duration"] = value
+            return True
+        if option == LIMIT:
+            self._add_limit(value)
+            return True
+        if option == FAULT:
+            self._add_fault(value)
+        elif option == VALIDATORS and value.isdecimal():
+            self._resize(int(value))
+        elif option in (RATE, DURATION):
+            self.load[option] = value
+        else:
+            # A key that --set replaces is no longer the file's expectation.
+            table, _, key = option.partition(".")
+            if table == "expect":
+                table_at(self._document, "expect", "advisory").pop(key, None)
+            return False
+        expect = self._document.setdefault("expect", {})
+        if isinstance(expect, dict):  # the loader reports anything else
+            moved = [key for key in ExpectAdvisory.__struct_fields__ if key in expect]
+            for key in moved:
+                _make_advisory(expect, key)
+            earlier = (key for key in array_at(expect, "set_aside") if isinstance(key, str))
+            expect["set_aside"] = [*earlier, *moved]
+        self._is_changed = True
+        return True
+
+    def written_path(self, path: str) -> str:
+        """The path that a value had before the options moved it."""
+        return path.replace("expect.advisory.", "expect.") if self._is_changed else path
+
+    def _add_limit(self, text: str) -> None:
+        expect = self._document.setdefault("expect", {})
+        limits = expect.setdefault("metric", []) if isinstance(expect, dict) else None
+        if isinstance(limits, list):  # the loader reports anything else
+            self._limits[f"expect.metric[{len(limits)}]"] = text
+            limits.append(text)
+
+    def read_fault_lines(self) -> None:
+        """Replace each text among the document's faults with its table. Like a table, and unlike
+        the option, it leaves the expectations in force. Raises ``ScenarioErrors``."""
+        if isinstance(self._document.get("faults"), str):
+            self._document["faults"] = [self._document["faults"]]
+        for index, fault in enumerate(array_at(self._document, "faults")):
+            if isinstance(fault, str):
+                self._document["faults"][index] = self._read_fault(fault)
+
+    def _add_fault(self, line: str) -> None:
+        table = self._read_fault(line)
+        self._kinds[line] = table["kind"]
+        faults = self._document.setdefault("faults", [])
+        if isinstance(faults, list):
+            self.lines[f"faults[{len(faults)}]"] = line
+            faults.append(table)
+
+    def _read_fault(self, line: str) -> dict[str, Any]:
+        """The table of a fault's line. A new validator that it names joins the document."""
+        from scenarios.loading.stage1_read.fault_line import fault_table
+
+        validators: list[Any] = [node.get("id") for node in tables(self._document, "validators")]
+        # In this option, a position has always gone before the id of a later newcomer.
+        names = NodeNames.of_document({**self._document, "workload": []})
+        table = names.in_fault(fault_table(line, DEFAULT_AT, validators))
+        known = (*node_ids(self._document), "primary", None)
+        if table["kind"] == "add-validator" and table.get("node") not in known:
+            # Only an observer can become a validator.
+            observers = tables(self._document, "observers")
+            self._document["observers"] = [*observers, *self._placed([{"id": table["node"]}])]
+        return table
+
+    def _resize(self, size: int) -> None:
+        """Drop the last validators, or add some. These get no role: as exchanges, for example,
+        they would change what the exchanges can do together."""
+        validators = tables(self._document, "validators")
+        parties = tables(self._document, "genesis", "parties")
+        taken = [*node_ids(self._document), *(party.get("id") for party in parties)]
+        free = (f"v{number}" for number in count(len(validators)) if f"v{number}" not in taken)
+        added = self._placed([{"id": id_} for id_ in islice(free, max(0, size - len(validators)))])
+        self._document["validators"] = [*validators[:size], *added]
+        self._removed = [node.get("id") for node in validators[size:]]
+        for verb, nodes in (("adds", added), ("removes", validators[size:])):
+            if nodes:
+                names = listed([str(node.get("id")) for node in nodes], 8)
+                self.notes.append(f"{VALIDATORS} {size} {verb} {names}.")
+
+    def _placed(self, nodes: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        """Put new nodes into the validators' cities in turn."""
+        validators = tables(self._document, "validators")
+        cities = dict.fromkeys(str(node["city"]) for node in validators if "city" in node)
+        for node, city in zip(nodes, cycle(cities)):
+            node["city"] = city
+        return nodes
+
+    def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
+        """Report the faults of removed validators, which would hit only a party's client, and
+        removed leaders, without which everybody might lead."""
+        for index, name in enumerate(scenario.consensus.leaders or ()):
+            if name in self._removed:
+                message = f'{VALIDATORS} removes "{name}"; keep more validators, or change the list'
+                yield ScenarioError(f"consensus.leaders[{index}]", message)
+        for path, name in fault_selectors(scenario):
+            if name in self._removed:
+                remedy = "keep more validators"
+                if path.partition(".")[0] not in self.lines:
+                    remedy += f", or drop the scenario's faults with {as_option('faults=[]')}"
+                yield ScenarioError(path, f'{VALIDATORS} removes "{name}"; {remedy}')
+
+    def located(self, errors: list[ScenarioError]) -> Iterator[ScenarioError]:
+        """Redirect errors in added faults and limits to their options; a fault gets an example."""
+        last = {error.path.partition(".")[0]: error for error in errors}
+        for error in errors:
+            path, _, field = error.path.partition(".")
+            if (text := self._limits.get(f"{path}.{field.partition('.')[0]}")) is not None:
+                yield ScenarioError(f"{LIMIT} {quoted(text)}", error.message)
+                continue
+            if (line := self.lines.get(path)) is None:
+                yield error
+                continue
+            message, kind = error.message, self._kinds[line]
+            if error is last[path]:
+                message += f" (this works in {SANDBOX}: {example(kind)})"
+            yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
+
+    def note_fault_budget(self, scenario: Scenario) -> None:
+        """Say if the options have made more validators Byzantine than the protocol tolerates."""
+        as_file = replace(scenario, expect=replace(scenario.expect, set_aside=None))
+        if self._is_changed and any(budget_problems(as_file)):
+            self.notes.append(
+                "More validators are Byzantine than the protocol tolerates, so the ledger may fork."
+            )

@@ -1,0 +1,207 @@
+"""Reads a fault from a line of text, such as ``crash node=primary at=5s for=10s``.
+
+The line becomes a raw ``[[faults]]`` table, which is then validated like that of a file.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any, Final, get_args, get_origin
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.byzantine import BEHAVIOURS
+from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
+from scenarios.faults import FAULTS, Fault, client
+from scenarios.loading.cross_field_rules.placement import occupied_cities
+from scenarios.loading.cross_field_rules.rules import problems
+from scenarios.loading.user_notation.notation import Notation
+from scenarios.loading.user_notation.scenario_toml import written
+from scenarios.market.node_groups import ALL_VALIDATORS
+from scenarios.plan.newcomers import without_business
+from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
+from scenarios.plan.selectors import with_owners_resolved
+from scenarios.schema import Scenario, declared
+from scenarios.syntax.conversion import Converter, Plain
+from scenarios.syntax.field_remedies import for_kind
+from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.typed_line import STRING, split_line
+
+EXAMPLES: Final = {
+    **dict.fromkeys(FAULTS, "node=exchange-a at=5s for=10s"),
+    **{str(fault.__struct_config__.tag): "node=mallory rate=5/s for=5s" for fault in client.FAMILY},
+    **dict.fromkeys(("restart", "late-start", "diverge", "bit-rot"), "node=exchange-a at=5s"),
+    **dict.fromkeys(("remove-validator", "rotate-key", "revoke-licence"), "node=exchange-a at=5s"),
+    **dict.fromkeys(("slow", "slow-fsync"), "node=primary factor=20 for=10s"),
+    **dict.fromkeys(("skew", "jump"), "node=exchange-a by=2s"),
+    "change-view": "node=all at=5s",
+    "partition": "groups=ministry,central-bank/exchange-a,exchange-b for=10s",
+    "link": "node=exchange-a loss=10% latency=200ms for=10s",
+    "clog": "from=ministry to=exchange-a for=10s",
+    "flapping": "from=ministry down=1s up=2s for=10s",
+    "mangle": "from=primary type=commit drop=true for=10s",
+    "priorities": "order=exchange-a,ministry step=50ms for=10s",
+    "stage": "isolated=primary for=10s",
+    "drift": "node=exchange-a rate=1.1 for=10s",
+    "add-validator": "node=newcomer at=5s",
+    "proactive-recovery": "at=5s every=10s until=30s",
+    "byzantine": "node=primary behaviour=equivocate",
+    "outsider": "impersonates=primary for=10s",
+}
+"""Fields with which each kind of fault is valid in the scenario ``sandbox``."""
+
+_SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
+"""A string, or a separator within a field with its spaces. A comma before a field is none."""
+_KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
+
+
+def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
+    """Read a fault for a loaded scenario; by default it begins at ``now_us``. The fault budget is
+    left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
+    validators = [validator.id for validator in scenario.validators]
+    table = fault_table(text, f"{now_us}us", validators)
+    fault = read_fault(table, scenario, Notation(written(scenario), {}, ()).plain)
+    expect = replace(scenario.expect, safety="ignore")
+    if errors := problems_alone(fault, replace(scenario, expect=expect)):
+        raise ScenarioErrors(text, errors)
+    return fault
+
+
+def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault:
+    """Read a raw table as the loader reads those of ``scenario``. Raises ``ScenarioErrors``."""
+    table = NodeNames.of(scenario, occupied_cities(scenario)).in_fault(table)
+    converter = Converter({Fault: FAULTS}, plain)
+    fault = converter.struct(Fault, table, table["kind"])
+    if converter.errors:
+        raise ScenarioErrors(table["kind"], converter.errors)
+    fault = fault.meant_for(declared(scenario))
+    return with_owners_resolved(replace(scenario, faults=(fault,))).faults[0]
+
+
+def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
+    """The errors of a fault as the only one of a scenario. They call it by its kind."""
+    errors = []
+    for error in problems(replace(without_business(scenario), faults=(fault,))):
+        if error.path.startswith("faults"):
+            path = error.path.replace("faults[0]", fault.kind)
+            errors.append(ScenarioError(path, error.message.replace("faults[0]", fault.kind)))
+    return errors
+
+
+def unknown_kind(kind: str, also_valid: Iterable[str] = ()) -> str:
+    """The message for an unknown kind of fault, which lists the kinds by family."""
+    families: dict[str, list[str]] = {}
+    for name, fault in FAULTS.items():
+        families.setdefault(fault.__module__.rpartition(".")[2], []).append(name)
+    hint = for_kind(kind, FAULTS) or typing_hint(kind, [*FAULTS, *also_valid]) or "."
+    listed = "; ".join(by_group(families))
+    return f"unknown kind of fault {quoted(kind)}{hint} The kinds by family are {listed}"
+
+
+def stated_table(text: str) -> dict[str, Any]:
+    """The raw table of the fields that a line states. Raises ``ScenarioErrors`` for an unknown
+    kind, or a word that belongs to no field."""
+    kind, *words = split_line(_SPACED.sub(r"\1\2", text)) or [""]
+    words = [word.removesuffix(",") for word in words]
+    kind = kind.removeprefix("kind=").lower()
+    if kind not in FAULTS and kind in BEHAVIOURS:
+        kind, words = "byzantine", [kind, *words]
+    if kind not in FAULTS:
+        raise _mistake(text, unknown_kind(kind, BEHAVIOURS))
+    types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
+    table: dict[str, Any] = {"kind": kind}
+    for key, value in _fields(text, words, types).items():
+        outer, _, inner = key.partition(".")
+        if key == "when" and not value.startswith("{"):
+            inner = "event"
+        if inner and isinstance(table.setdefault(outer, {}), dict):
+            table[outer][inner] = _value(inner, value, 0)
+        elif key == "node" and "nodes" in types and ("," in value or value.startswith("[")):
+            table["nodes"] = _value(key, value, 1)
+        else:
+            table[key] = _value(key, value, _list_depth(types.get(key)))
+    return table
+
+
+def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
+    """The ``stated_table`` of a line, with defaults for its targets and its time."""
+    table = stated_table(text)
+    kind = table["kind"]
+    if kind == "byzantine" and "behaviour" not in table:
+        remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
+        raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
+    add_default_targets(table, validators)
+    if "when" not in table and kind != "stage":  # a stage follows the previous one
+        table.setdefault("at", default_at)
+    return table
+
+
+def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
+    """Complete the table of a line that names no nodes."""
+    kind = table["kind"]
+    if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
+        # A call of the primary alone would change no view.
+        table.setdefault("node", ALL_VALIDATORS if kind == "change-view" else "primary")
+    if kind == "partition":
+        half = len(validators) // 2
+        table.setdefault("groups", [validators[:half], validators[half:]])
+    if kind == "link" and "to" not in table and "node" not in table:
+        table.setdefault("from", validators)
+
+
+def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
+    """The text of each field. Nodes, groups and a behaviour may be given without their key.
+    A further word without a key adds nodes, or a group."""
+    fields: dict[str, str] = {}
+    remaining = iter(words)
+    for word in remaining:
+        if "=" in word:
+            key, _, value = word.partition("=")
+        elif word in types:  # as in "at 5s"
+            key, value = word, "true" if types[word] is bool else next(remaining, "")
+        elif word in BEHAVIOURS and "behaviour" in types:
+            key, value = "behaviour", word
+        elif "node" in types or "groups" in types:
+            key, value = "node" if "node" in types else "groups", word
+        else:
+            raise _mistake(text, f"expected FIELD=VALUE, got {quoted(word)}")
+        key = _KEYS.get(key, key)
+        if key == "node" and key in fields:
+            value = f"{fields[key]},{value}"
+        elif key == "groups" and key in fields and value == word:  # as in "a,b c,d"
+            value = f"{fields[key]}/{value}"
+        elif key in fields or key == "kind":
+            raise _mistake(text, f"the field `{key}` is given twice")
+        fields[key] = value
+    return fields
+
+
+def _list_depth(type_: Any) -> int:
+    """0 for a single value, 1 for a list, and 2 for a list of lists."""
+    inner = max(map(_list_depth, get_args(type_)), default=0)
+    return inner + 1 if get_origin(type_) is tuple else inner
+
+
+def _value(key: str, text: str, depth: int) -> Any:
+    """Read a value as ``--set`` does, but also ``a,b`` as a list, ``a,b/c,d`` as groups, and
+    tables and arrays whose strings lack quotes."""
+    value = parse_value(text)
+    if isinstance(value, list | dict):
+        return value
+    if text.startswith("{") and text.endswith("}"):
+        pairs = (item.partition("=") for item in split_line(text[1:-1], ", "))
+        return {name: _value(name, item, 0) for name, _, item in pairs}
+    if depth:
+        is_array = text.startswith("[") and text.endswith("]")
+        separators = "/|" if depth > 1 and not is_array else ", "
+        items = split_line(text[1:-1] if is_array else text, separators)
+        return [_value(key, item, depth - 1) for item in items]
+    if key in SELECTING:  # a node with such an id needs quotes
+        return f"random:{text}" if text.isdigit() else KEYWORDS.get(text, value)
+    return value
+
+
+def _mistake(text: str, message: str) -> ScenarioErrors:
+    return ScenarioErrors(f"fault {quoted(text)}", [ScenarioError("", message)])

@@ -1,0 +1,240 @@
+"""Reads and parses a scenario file, together with the files that it ``extends``."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from decimal import Decimal
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final, NoReturn
+
+import msgspec
+
+from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
+from scenarios.files.references import data_file_advice, move_files
+from scenarios.loading.stage1_read.extension import Extension
+from scenarios.loading.stage1_read.saved_by import (
+    is_saved,
+    keep_behaviour,
+    release_of_run,
+    states_defaults,
+)
+from scenarios.support.data_files import data_text, shipped, shipped_text
+from scenarios.support.paths import has_folder, with_slashes
+from scenarios.syntax import shorthands
+from scenarios.syntax.toml_remedies import explained
+from scenarios.tables.meanings import Meanings
+
+MAX_BYTES: Final = 25_000_000
+"""The maximum size of a scenario file; enough to inline the largest transaction table."""
+MAX_SAVED_BYTES: Final = 2_500_000_000
+"""The maximum size of a scenario that chainsim saved, with its data files: 250 bytes for each of
+the ten million transactions that a workload may have."""
+
+MAX_DEPTH: Final = 64
+_TOO_DEEP: Final = f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)"
+_KEY: Final = r"""(?:[\w-]++|"[^"\n]*+"|'[^'\n]*+')"""
+_DEEP_KEY: Final = re.compile(
+    rf"""(?:^|[{{,])[ \t\[]*+(?:{_KEY}[ \t]*+\.[ \t]*+){{{MAX_DEPTH}}}""",
+    re.MULTILINE,
+)
+MAX_BASES: Final = 10
+"""The maximum length of a chain of files that extend one another."""
+RELEASED_WITH_SCHEMA_2: Final = "library-0.5.0.txt"
+"""Lists the shipped scenarios whose variants inherit schema 2, as they did in that release."""
+RELEASED_WITH_SCHEMA_3: Final = ("national-day", "sovereign-week")
+"""The shipped scenarios of a later schema whose variants still inherit schema 3."""
+
+
+class Source:
+    """The parsed ``document`` of a scenario's text, merged over its bases. Raises
+    ``ScenarioErrors``."""
+
+    def __init__(self, text: str, name: str, folder: Path, variants: tuple[Path, ...] = ()) -> None:
+        """``variants`` are the files that extend this one, the outermost first."""
+        self.text: Final = text.removeprefix("\ufeff").replace("\r\n", "\n")
+        self.name: Final = name
+        self.folder: Final = folder
+        self.depth: Final = len(variants)
+        self._base: Source | None = None
+        self._extension = Extension([])
+        self.warnings: list[str] = []
+        """Doubts about the merge of this file and its bases."""
+        self.document = _parse(self.text, name)
+        check_depth(self.document, name)
+        self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
+        """The keys that this file itself sets at the top level, other than tables."""
+        self._path: Final = folder / Path(name).name
+        keep_behaviour(self.document, self.text, self._path)
+        if "extends" in self.document:
+            self._extend(folder, (*variants, self._path.resolve()))
+        elif "replace" in self.document:
+            self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
+        self.meanings: Final = Meanings.of(self.document)
+        """The meanings of this file, before any variant or override changes its schema."""
+        shorthands.expand_validators(self.document)
+        shorthands.expand_latency(self.document)
+        self.node_ids: Final = shorthands.node_ids(self.document)
+        """The validators and observers, before any variant or override changes them."""
+
+    def _extend(self, folder: Path, chain: tuple[Path, ...]) -> None:
+        named, replaced = self.document.pop("extends"), self.document.pop("replace", [])
+        if not isinstance(named, str):
+            text = 'expected one file or shipped scenario, like "base.toml" or "quick"'
+            self._refuse(ScenarioError("extends", text))
+        if not isinstance(replaced, list) or not all(isinstance(it, str) for it in replaced):
+            self._refuse(ScenarioError("replace", 'expected a list of fields, like ["validators"]'))
+        named = with_slashes(named, folder)
+        path = (folder / named).absolute() if "/" in named or named.endswith(".toml") else None
+        stem = Path(named).stem
+        hint = f'; for the shipped scenario, write "{stem}"' if path and stem in shipped() else ""
+        try:
+            text = read_text(str(path or named))
+        except ScenarioErrors as found:
+            self._refuse(ScenarioError("extends", f"{named}: {found.errors[0].message}{hint}"))
+        if path and path.resolve() in chain:
+            circle = " -> ".join(it.name for it in (*chain[chain.index(path.resolve()) :], path))
+            text = f"the files extend one another in a circle ({circle}); remove one extends"
+            self._refuse(ScenarioError("extends", text + hint))
+        if len(chain) > MAX_BASES:
+            text = f"a scenario can have at most {MAX_BASES} bases in a row; merge some of them"
+            self._refuse(ScenarioError("extends", text))
+        self._base = Source(text, named, path.parent if path else folder, chain)
+        if named in data_text(RELEASED_WITH_SCHEMA_2).split():
+            self._base.document["schema"] = 2
+        elif named in RELEASED_WITH_SCHEMA_3:
+            self._base.document["schema"] = 3
+        move_files(self._base.document, Path(named).parent)
+        self._extension = extension = Extension(replaced)
+        self.document = extension.merged(self._base.document, self.document)
+        if extension.errors:
+            self._refuse(*extension.errors)
+        self.warnings = [*(f"in {named}, {it}" for it in self._base.warnings), *extension.warnings]
+
+    def _refuse(self, *errors: ScenarioError) -> NoReturn:
+        raise ScenarioErrors(self.name, map(self.located, errors))
+
+    @cached_property
+    def is_shipped(self) -> bool:
+        return self.text in map(shipped_text, shipped())
+
+    @cached_property
+    def is_in_run_folder(self) -> bool:
+        return release_of_run(self._path) is not None
+
+    @cached_property
+    def is_by_user(self) -> bool:
+        """Whether the file is neither shipped with chainsim nor saved by it."""
+        return not (is_saved(self.text) or self.is_shipped)
+
+    @cached_property
+    def _lines(self) -> dict[str, int]:
+        from scenarios.syntax.line_numbers import key_lines
+
+        return key_lines(self.text)
+
+    def located(self, error: ScenarioError) -> ScenarioError:
+        """Add the line number to an error and, for an inherited value, the base file's name."""
+        _, source, line = self._origin(error.path)
+        if source is self or line is None:
+            return msgspec.structs.replace(error, line=line)
+        return msgspec.structs.replace(error, line=line, file=source.name)
+
+    def defining(self, path: str) -> Source:
+        """The file, this one or a base, that gives the value at ``path``."""
+        return self._origin(path)[1] if self._base else self
+
+    def defaulting(self, path: str) -> Source:
+        """The file whose default applies at ``path``, where no file has a value: the deepest base
+        from which that value would be inherited, or else this file."""
+        if self._base and self._extension.inherits(path):
+            return self._base.defaulting(path)
+        return self
+
+    def _origin(self, path: str) -> tuple[int, Source, int | None]:
+        """Find the file that defines most of ``path``; return (matched steps, source, line)."""
+        from scenarios.syntax.line_numbers import line_of
+
+        own_path = self._extension.own_path(path)
+        ends = [it.start() for it in re.finditer(r"[.\[]|$", own_path)]
+        known = sum(own_path[:end] in self._lines for end in ends)
+        own = known, self, line_of(own_path, self._lines)
+        if self._base is None or not self._extension.inherits(path):
+            return own
+        return max(own, self._base._origin(path), key=lambda it: it[0])  # noqa: SLF001
+
+
+def check_depth(document: dict[str, Any], source: str) -> None:
+    """Raises ``ScenarioErrors`` if a document is nested too deeply."""
+    if _depth(document) > MAX_DEPTH:
+        _fail(source, _TOO_DEEP)
+
+
+def read_text(argument: str) -> str:
+    """The text of a shipped scenario or a file. Raises ``ScenarioErrors``."""
+    if advice := data_file_advice(argument):
+        _fail(argument, advice)
+    if not has_folder(argument) and not argument.endswith(".toml"):
+        if argument in shipped():
+            return shipped_text(argument)
+        hint = did_you_mean(argument, shipped())
+        file = "; a file's name has a / or ends in .toml"
+        _fail(argument, f'no shipped scenario is called "{argument}"{hint}{file}')
+    try:
+        # A pipe or a device has no size, so the reading itself must stop at the limit.
+        with Path(argument).open("rb") as stream:
+            size = Path(argument).stat().st_size
+            limit = MAX_BYTES
+            data = stream.read(limit + 1)
+            if len(data) > limit and _may_be_saved(data):
+                limit = MAX_SAVED_BYTES
+                if size <= limit:
+                    data += stream.read(limit + 1 - len(data))
+    except (OSError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or str(error)
+        _fail(argument, f"can't read the file: {reason}")
+    if max(size, len(data)) > limit:
+        problem = f"the file is too large for a scenario (at most {limit:,} bytes)"
+        _fail(argument, f"{problem}; move its long lists into data files")
+    from scenarios.files.decoding.sheets import FileError, unicode_text
+
+    try:
+        return unicode_text(data)
+    except FileError as error:
+        _fail(argument, f"{error.message}; save the scenario as UTF-8", error.line)
+
+
+def _may_be_saved(start: bytes) -> bool:
+    """Whether a file begins like a saved one. The tables at its end have not been read yet."""
+    text = start.decode(errors="replace")
+    return "\n[[workload.rows]]\n" in text or states_defaults(text) or is_saved(text)
+
+
+def _fail(source: str, message: str, line: int | None = None) -> NoReturn:
+    raise ScenarioErrors(source, [ScenarioError("", message, line)])
+
+
+def _parse(text: str, source: str) -> dict[str, Any]:
+    if deep := _DEEP_KEY.search(text):  # tomllib needs memory quadratic in a key's length
+        _fail(source, _TOO_DEEP, text.count("\n", 0, deep.start()) + 1)
+    try:
+        # TOML allows CRLF; a lone CR is an error that tomllib reports.
+        return tomllib.loads(text, parse_float=Decimal)
+    except tomllib.TOMLDecodeError as error:
+        _fail(source, *explained(text, error))
+    except RecursionError:
+        _fail(source, _TOO_DEEP)
+    except (ValueError, ArithmeticError):  # thousands of digits, or a huge exponent
+        _fail(source, "not valid TOML: a number is too large (at most 10^18)")
+
+
+def _depth(document: dict[str, Any]) -> int:
+    """The nesting depth of a document's tables and arrays, which later stages recurse through."""
+    depth = 0
+    level: list[Any] = [document]
+    while level:
+        depth += 1
+        values = (v for it in level for v in (it.values() if isinstance(it, dict) else it))
+        level = [value for value in values if isinstance(value, dict | list)]
+    return depth

@@ -1,0 +1,80 @@
+"""The stage that reads: it parses a file with its bases, and applies the overrides."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+import msgspec
+
+from scenarios.errors import ScenarioError
+from scenarios.files.summary import Report
+from scenarios.loading.stage1_read.by_hand import HandChanges
+from scenarios.loading.stage1_read.overridden import lost_city_warnings
+from scenarios.loading.stage1_read.sources import Source
+from scenarios.syntax import shorthands
+from scenarios.syntax.overrides import Setting, apply
+from scenarios.syntax.raw import Raw
+
+
+class LoadRequest(msgspec.Struct, frozen=True):
+    """The arguments of ``load_text``."""
+
+    text: str
+    name: str
+    settings: tuple[Setting, ...]
+    folder: Path
+    report: Report | None
+    is_stored: bool
+    runs_to_end: bool
+
+
+class Read(msgspec.Struct, frozen=True):
+    """A file as its user wrote it, merged over its bases and changed by the overrides."""
+
+    request: LoadRequest
+    source: Source
+    by_hand: HandChanges
+    lost_cities: tuple[str, ...]
+    """The warnings about overrides that discarded the validators' cities."""
+    errors: tuple[ScenarioError, ...]
+
+    @property
+    def document(self) -> Raw:
+        """The file's tables, which the later stages rewrite in place."""
+        return self.source.document
+
+    @property
+    def overridden(self) -> list[str]:
+        """The paths that the overrides set."""
+        return [setting.field for setting in self.request.settings]
+
+    def origin(self, path: str) -> Source | None:
+        """The file that states the value at ``path``; None if an override does."""
+        path = self.by_hand.written_path(path)
+        return None if is_within(path, self.overridden) else self.source.defining(path)
+
+
+def read_file(request: LoadRequest) -> Read:
+    """Raises ``ScenarioErrors`` if the text, a base or a fault's line can't be parsed."""
+    source = Source(request.text, request.name, request.folder)
+    document = source.document
+    by_hand = HandChanges(document)
+    errors: list[ScenarioError] = []
+    lost_cities: list[str] = []
+    for setting in request.settings:
+        lost_cities += lost_city_warnings(document, setting)
+        if not by_hand.apply(setting):
+            errors += apply(document, [setting])
+        # The next override may name a part of what this one gave in its short form.
+        shorthands.expand_validators(document)
+        shorthands.expand_latency(document)
+    by_hand.read_fault_lines()
+    return Read(request, source, by_hand, tuple(lost_cities), tuple(errors))
+
+
+def is_within(path: str, parents: Iterable[str]) -> bool:
+    """Whether ``path`` equals one of the ``parents`` or lies below it."""
+    return any(
+        path == parent or path.startswith((f"{parent}.", f"{parent}[")) for parent in parents
+    )

@@ -1,0 +1,95 @@
+"""Lets a run outlast the faults that ``--fault`` adds, and the load of ``--rate``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, HandChanges
+from scenarios.plan.openings import real_weeks_of
+from scenarios.schema import Scenario
+from scenarios.tables.metrics import METRICS
+from scenarios.values.units import CLOCK_DAY_US
+from scenarios.workload.steady import Steady
+
+_RECOVERY_US: Final = 60_000_000
+"""The least time that a run has left after a fault. It ends sooner once all work is done."""
+_LOAD_MARGIN_US: Final = 5_000_000
+"""An open-ended market has load for this long before and after each start and end of a fault."""
+
+
+def fit(
+    scenario: Scenario,
+    changes: HandChanges,
+    load_end_us: int,
+    *,
+    is_open_ended: bool,
+    may_extend: bool,
+) -> Scenario:
+    """Let the run outlast the added faults, and ``load_end_us`` unless that is 0."""
+    moments: list[int] = []
+    needed_us = 0
+    if load_end_us and may_extend:
+        scenario = covering(scenario, load_end_us)
+        needed_us = load_end_us + _RECOVERY_US
+    for index, fault in enumerate(scenario.faults):
+        if f"faults[{index}]" in changes.lines:
+            start_us = fault.at or 0  # a triggering event is assumed to come at once
+            end_us = fault.until or start_us + (fault.length_us() or 0)
+            moments += (start_us, end_us)
+            # Time-outs double during an outage, so recovery can take as long again.
+            needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
+            if not is_open_ended and start_us >= scenario.duration:
+                changes.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
+    if not may_extend:  # The user has chosen the window, perhaps anew for a saved run.
+        scenario = replace(scenario, lengthened_from=None)
+    elif needed_us > scenario.duration:
+        if not is_open_ended:  # a longer run must not plan other business
+            scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
+        stated_us = scenario.lengthened_from or scenario.duration
+        scenario = replace(scenario, duration=needed_us, lengthened_from=stated_us)
+    if is_open_ended and moments and DURATION not in changes.load:
+        scenario = _with_load_around(scenario, moments)
+    return scenario
+
+
+def covering(scenario: Scenario, load_end_us: int) -> Scenario:
+    """Let the time that is planned and measured include the whole load."""
+    plan_until, stated_us = scenario.plan_until, scenario.lengthened_from
+    return replace(
+        scenario,
+        duration=max(scenario.duration, load_end_us),
+        plan_until=plan_until and max(plan_until, load_end_us),
+        lengthened_from=stated_us and max(stated_us, load_end_us),
+    )
+
+
+def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:
+    """Warn of a limit on uptime in a run that is measured only until its last event. There, even a
+    fault within the duration widens the window, as it would in the file."""
+    has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
+    if changes.lines and scenario.faults[1:] and not has_fixed_end:
+        for limit in scenario.expect.with_advisory().metric:
+            if limit.name in ("uptime_ppm", "availability_ppm"):
+                yield (
+                    f"this run is measured until its last event, so a late {FAULT} can dilute "
+                    f'"{METRICS[limit.name].label}"; limit "time down", or use schema 6'
+                )
+
+
+def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
+    """Continue the load past each moment. It pauses in long gaps, which are then cheap."""
+    first = market.workload[0] if market.workload else None
+    if not isinstance(first, Steady):  # replaced with --set
+        return market
+    loads, stop_us = [first], first.stop
+    for at_us in sorted(moment for moment in moments if moment < market.duration):
+        if at_us > stop_us + _RECOVERY_US:
+            loads.append(replace(first, start=at_us - _LOAD_MARGIN_US))
+        stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, market.duration))
+        loads[-1] = replace(loads[-1], stop=stop_us)
+    weeks = real_weeks_of(market)
+    later = [load for load in loads[1:] if load.periods(None, weeks)]  # none on closed days
+    return replace(market, workload=(loads[0], *market.workload[1:], *later))

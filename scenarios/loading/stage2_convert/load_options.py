@@ -1,0 +1,152 @@
+"""Applies ``--rate`` and ``--duration`` to the first workload that has a rate.
+
+They only set plain fields, so a saved scenario repeats without them. A field that ``--set`` names
+keeps that value.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.instruments.registry import LATEST_YEAR
+from scenarios.calendar.opening_hours import total_us
+from scenarios.errors import ScenarioError, ScenarioErrors, quoted
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
+from scenarios.loading.stage1_read.stage import Read, is_within
+from scenarios.loading.stage2_convert.run_length import length_problem
+from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.schema import Scenario
+from scenarios.values.units import UnitError, parse_duration, parse_rate, show_duration, show_rate
+from scenarios.workload.steady import MAX_SUBMISSIONS, Steady
+
+DEFAULT_US: Final = 10_000_000
+MIN_US: Final = 2_000_000
+"""A shorter load ends before its latency has settled, so that even a light one seems too high."""
+SANDBOX_WINDOW: Final = 512
+"""With the usual 64 open requests, the sandbox's clients could send only about 800 a second."""
+WINDOW: Final = "genesis.policies.request_window"
+_BARE_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?")
+
+
+def rate_with_unit(text: str, unit: str = "s") -> str:
+    """A value of ``--rate`` as a scenario writes it: a bare number is a rate per ``unit``."""
+    text = text.strip()
+    return f"{text}/{unit}" if _BARE_NUMBER.fullmatch(text) else text
+
+
+def first_load(scenario: Scenario) -> tuple[int, Steady] | None:
+    """The first workload that has a rate, with its index."""
+    for index, workload in enumerate(scenario.workload):
+        if isinstance(workload, Steady):
+            return index, workload
+    return None
+
+
+def load_end_us(scenario: Scenario) -> int:
+    """The time by which the first load has sent everything; 0 without a load."""
+    first = first_load(scenario)
+    return first[1].stop + first[1].lasts_us if first else 0
+
+
+def apply(scenario: Scenario, read: Read) -> Scenario:
+    """The scenario with the load that the options ask for. Raises ``ScenarioErrors``."""
+    options = read.by_hand.load
+    if not options:
+        return scenario
+    if (first := first_load(scenario)) is None:
+        problem = (
+            f"{scenario.name} has no workload with a rate; add one, "
+            f"or leave out the scenario to use {SANDBOX}"
+        )
+        raise _refusal(read, next(iter(options)), problem)
+    index, load = first
+    load = _changed(scenario, load, f"workload[{index}]", read)
+    _require_judgeable(scenario, load, read)
+    workloads = (*scenario.workload[:index], load, *scenario.workload[index + 1 :])
+    if others := sum(isinstance(workload, Steady) for workload in workloads) - 1:
+        stay = "1 other workload keeps its" if others == 1 else f"{others} others keep their"
+        read.by_hand.notes.append(f"The load is workload[{index}]; {stay} rate.")
+    scenario = replace(scenario, workload=workloads, load_test=True)
+    is_whole_run_chosen = "duration" in read.overridden or (
+        "stop_early" in read.overridden and not scenario.stop_early
+    )
+    if read.request.name == SANDBOX and not is_whole_run_chosen:
+        # The sandbox idles for most of its two minutes, which would dilute uptime and costs.
+        scenario = replace(scenario, ends_with_load=True, stop_early=True)
+    if RATE in options and read.request.name == SANDBOX and not is_within(WINDOW, read.overridden):
+        policies = replace(scenario.genesis.policies, request_window=SANDBOX_WINDOW)
+        scenario = replace(scenario, genesis=replace(scenario.genesis, policies=policies))
+        read.by_hand.notes.append(f"{RATE} lets each client have {SANDBOX_WINDOW} open requests.")
+    return scenario
+
+
+def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
+    rate, length_us = _values(read)
+    if rate and f"{path}.rate" not in read.overridden:
+        load = replace(load, rate=rate)
+    if f"{path}.stop" in read.overridden:
+        return load
+    # A load that starts while the market is closed waits for the opening.
+    lasting = replace(load, stop=max(load.stop, scenario.duration))
+    first = next(lasting.each_period(hours_of(scenario), real_weeks_of(scenario)), None)
+    start_us = first[0] if first else load.start
+    load = replace(load, stop=start_us + length_us)
+    _require_reachable(scenario, load.stop, read)
+    open_us = total_us(load.periods(hours_of(scenario), real_weeks_of(scenario)))
+    if 0 < open_us < length_us:
+        read.by_hand.notes.append(
+            f"The load pauses while the market is closed, so it runs for {show_duration(open_us)} "
+            f"of the {show_duration(length_us)}."
+        )
+    return load
+
+
+def _values(read: Read) -> tuple[int | None, int]:
+    """The hourly rate, if it is given, and the load's length. Raises ``ScenarioErrors``."""
+    options = read.by_hand.load
+    try:
+        rate = parse_rate(rate_with_unit(options[RATE])) if RATE in options else None
+    except UnitError as error:
+        raise _refusal(read, RATE, str(error)) from None
+    try:
+        length_us = parse_duration(options[DURATION]) if DURATION in options else DEFAULT_US
+    except UnitError as error:
+        raise _refusal(read, DURATION, str(error)) from None
+    if length_us < MIN_US:
+        problem = f"expected at least {show_duration(MIN_US)}; a shorter load shows no steady rate"
+        raise _refusal(read, DURATION, problem)
+    return rate, length_us
+
+
+def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
+    """Raises ``ScenarioErrors`` if no run can last until a load's end. Call it before listing the
+    load's periods."""
+    if DURATION not in read.by_hand.load:
+        return
+    weeks = real_weeks_of(scenario)
+    if weeks and weeks.date_at(stop_us).year > LATEST_YEAR:
+        problem = f"the load must end by the year {LATEST_YEAR}; shorten it, as in {DURATION} 20s"
+        raise _refusal(read, DURATION, problem)
+    if problem := length_problem(replace(scenario, duration=stop_us, plan_until=None)):
+        raise _refusal(read, DURATION, problem)
+
+
+def _require_judgeable(scenario: Scenario, load: Steady, read: Read) -> None:
+    """Raises ``ScenarioErrors`` if a load is too large to run, or too small to have a rate."""
+    count = load.steady_count(hours_of(scenario), real_weeks_of(scenario))
+    planned = f"at {show_rate(load.rate)}, the load would send"
+    if count > MAX_SUBMISSIONS:
+        problem = f"{planned} {count:,} transactions, but the limit is {MAX_SUBMISSIONS:,}; lower"
+    elif count < 2 * load.each and load.start < load.stop:
+        problem = f"{planned} too little to measure a rate; raise"
+    else:
+        return
+    raise _refusal(read, next(iter(read.by_hand.load)), f"{problem} {RATE} or {DURATION}")
+
+
+def _refusal(read: Read, option: str, problem: str) -> ScenarioErrors:
+    place = f"{option} {quoted(read.by_hand.load[option])}"
+    return ScenarioErrors(read.request.name, [ScenarioError(place, problem)])

@@ -1,0 +1,52 @@
+"""Changes the outages of a loaded scenario, without reading its data files and workloads again."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from msgspec.structs import replace
+
+from nodes.ledger.conventions.calendar import is_business_day
+from scenarios.faults import FAULTS, Fault
+from scenarios.loading.cross_field_rules.rules import outage_problems
+from scenarios.plan.selectors import with_owners_resolved
+from scenarios.plan.timetable import timetable_of
+from scenarios.schema import Scenario
+from scenarios.syntax import overrides
+from scenarios.syntax.conversion import Converter
+from scenarios.syntax.toml_writer import to_document
+from scenarios.values.units import parse_moment, show_duration
+
+
+def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:
+    """The scenario under overrides of its faults' ``node``, ``nodes``, ``at`` and ``for``.
+
+    None if it must be loaded in full instead, which also reports errors: for other overrides, other
+    faults than outages, times on closed days, and invalid values.
+    """
+    if not all(fault.OUTAGE for fault in scenario.faults):
+        return None
+    tables = [to_document(fault, brief=True) for fault in scenario.faults]
+    for setting in map(overrides.parse_setting, settings):
+        match overrides.parse_path(setting.path):
+            case "faults", int(index), "node" | "nodes" | "at" | "for" as field:
+                for target in ("node", "nodes") if field.startswith("node") else ():
+                    tables[index].pop(target, None)  # an owner has become a list of nodes
+                tables[index][field] = overrides.parse_value(setting.value)
+            case _:
+                return None
+    timetable = timetable_of(scenario, drawn=False)
+
+    def plain(unit: str, value: Any, _path: str) -> Any:
+        moment = parse_moment(value) if unit == "time" else None
+        if moment is None or not is_business_day(moment.date(), timetable.closed):
+            return value
+        return show_duration(timetable.time_of(moment))
+
+    converter = Converter({Fault: FAULTS}, plain)
+    faults = tuple(converter.struct(Fault, table) for table in tables)
+    if converter.errors:
+        return None
+    moved = with_owners_resolved(replace(scenario, faults=faults))
+    return None if outage_problems(moved) else moved

@@ -1,0 +1,291 @@
+"""Expands the short forms of a hand-written market: ``steps``, and a brief genesis.
+
+A loaded scenario has only the long forms. Errors are traced back to what the file contains.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection
+from pathlib import Path
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.conventions.currencies import places_of
+from scenarios.errors import ScenarioError, typing_hint, unknown
+from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.stage2_convert import older_schemas
+from scenarios.market.genesis import first_business_day
+from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.market.raw_genesis import RawGenesis
+from scenarios.plan.needed_days import opens_days
+from scenarios.schema import Scenario
+from scenarios.support.data_files import shipped_calendars
+from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
+from scenarios.syntax.shorthands import NAMED_BY_PARTY
+from scenarios.tables.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    PartySpec,
+    SeriesSpec,
+    plain_role,
+)
+from scenarios.tables.table import ROLES
+from scenarios.values.derived_ids import account_id
+from scenarios.values.money import Amount, plain_words, show_amount
+from scenarios.verbs.spec import VERB_NAMES
+from scenarios.workload import Workload
+from scenarios.workload.auction import Auction
+from scenarios.workload.dvp import Dvp
+
+_WITH_DEFAULTS: Final = ("bond", "bill", "sukuk", "commodity")
+"""The instruments whose terms have defaults. The others have national rules for dates and units."""
+_ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
+
+
+class ShortForms:
+    """Rewrites one document, and remembers where each moved entry was written."""
+
+    def __init__(self, document: Raw) -> None:
+        self._document: Final = document
+        self._written: Final[dict[str, str]] = {}
+        self._has_verbs = False
+        self.days_implied_by = ""
+        """If verbs have added a ``days`` workload, the first verb's path in the file."""
+        self.errors: Final[list[ScenarioError]] = []
+
+    def written_path(self, path: str) -> str:
+        """The path in the file of the value that is now at ``path``; also in a warning."""
+        written = _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
+        return type(path)(written)  # A warning keeps its class.
+
+    def move_steps(self) -> None:
+        """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.
+        New workloads come last, so that the others keep their random numbers."""
+        document = self._document
+        if not isinstance(document.get("workload", []), list):
+            return
+        verbs: dict[str, Any] = {}
+        for path, script in placed_tables(document, "workload"):
+            if script.get("kind") == "script" and any(map(_has_verb, tables(script, "steps"))):
+                rest = self._split(script["steps"], f"{path}.steps", verbs, _has_verb)
+                script["steps"] = self._moved(rest, path)
+        steps = document.pop("steps", [])
+        if not isinstance(steps, list):
+            self.errors.append(ScenarioError("steps", "expected an array of tables"))
+        elif rest := self._split(steps, "steps", verbs, _lacks_type):
+            self._append({"kind": "script"}, rest)
+        if verbs:
+            self._has_verbs = True
+            self._append({"kind": "verbs"}, verbs)
+            if self._lacks_days(verbs):
+                self._append({"kind": "days"}, {})
+                self.days_implied_by = next(iter(verbs))
+
+    def name_commodities(self) -> None:
+        """Take a commodity's ``metal`` from its id. Amounts need it, so this precedes them."""
+        known = RawGenesis(self._document).merged("series")
+        for series in named_tables(self._document, "genesis", "series"):
+            if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
+                series["metal"] = series["id"].lower()
+
+    def _split(
+        self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
+    ) -> Raw:
+        """Add the verbs among ``steps`` to ``verbs``, and return the others; both are by path."""
+        others = {}
+        for index, step in enumerate(steps):
+            place = f"{path}[{index}]"
+            if not is_verb(step):
+                others[place] = step
+                continue
+            if not _has_verb(step):
+                self.errors.append(ScenarioError(place, _missing_verb(step)))
+                continue
+            verbs[place] = step
+            if "at" not in step and f"{path}[{index - 1}]" in others:
+                problem = "missing; a verb that follows a plain transaction needs a time"
+                self.errors.append(ScenarioError(f"{place}.at", problem))
+        return others
+
+    def _moved(self, steps: Raw, workload: str) -> list[Any]:
+        for index, path in enumerate(steps):
+            self._written[f"{workload}.steps[{index}]"] = path
+        return list(steps.values())
+
+    def _append(self, workload: Raw, steps: Raw) -> None:
+        workloads = self._document.setdefault("workload", [])
+        path = f"workload[{len(workloads)}]"
+        self._written[path] = "steps"
+        if steps:
+            workload["steps"] = self._moved(steps, path)
+        workloads.append(workload)
+
+    def _lacks_days(self, verbs: Raw) -> bool:
+        """Whether a verb issues a series, but no workload opens the business day for that."""
+        if opens_days(self._document):
+            return False
+        series = RawGenesis(self._document).series_units()
+        return any(str(verb.get("issue")).rpartition(" ")[2] in series for verb in verbs.values())
+
+    def note_origins(self, source: Source) -> None:
+        """Give each verb its file and line, so that the results of a stored run can name them."""
+        for place, workload in placed_tables(self._document, "workload"):
+            if workload.get("kind") != "verbs":
+                continue
+            for path, verb in placed_tables(workload, "steps", f"{place}."):
+                found = source.located(ScenarioError(self.written_path(path), ""))
+                if found.line is not None:
+                    name = Path(found.file or source.name).name
+                    verb.setdefault("origin", f"{name}, line {found.line}")
+
+    def complete_validators(self) -> None:
+        """Give each validator that the file names by its party that party's role, name and city."""
+        parties = RawGenesis(self._document).merged("parties")
+        for path, validator in placed_tables(self._document, "validators"):
+            if not validator.pop(NAMED_BY_PARTY, False):
+                continue
+            party = parties.get(str(validator.get("id")))
+            if party is None:
+                self.errors.extend(unknown(path, "party", validator.get("id"), parties))
+                continue
+            role = plain_role(PARTY_ROLES.get(str(party.get("role")), ""))
+            validator.setdefault("role", role if role in ROLES else "other")
+            for key in ("name", "city"):
+                if isinstance(party.get(key), str):
+                    validator.setdefault(key, party[key])
+
+    def with_long_genesis(self, scenario: Scenario, copies: Collection[str]) -> Scenario:
+        """Turn the parties' balances into accounts, and complete the terms of series. The series
+        in ``copies`` get their terms from their programme instead."""
+        own = scenario.genesis
+        if not whole((own.parties, own.accounts, own.series)):
+            return scenario
+        is_brief = self._has_verbs or any(party.balance is not None for party in own.parties)
+        if is_brief or scenario.meanings.holder_accounts:
+            scenario = self._with_accounts(scenario)
+        if not own.series:
+            return scenario
+        series = self._series(scenario, copies)
+        return replace(scenario, genesis=replace(scenario.genesis, series=series))
+
+    def _with_accounts(self, scenario: Scenario) -> Scenario:
+        own, market = scenario.genesis, merged(scenario)
+        known = {party.id: party for party in market.parties}
+        existing = {account.id for account in market.accounts}
+        listed = {account.id for account in own.accounts}
+        only_in_register: set[str] = set()
+        if scenario.meanings.holder_accounts:
+            unprovided = holders_without_account(market)
+            # A register of balances must not cost an exchange the licence that it has without one.
+            unregistered = replace(scenario, genesis=replace(own, balances=()))
+            only_in_register = holders_without_account(merged(unregistered)) - unprovided
+        else:
+            unprovided = older_schemas.holders_without_account(market)
+        accounts, parties = list(own.accounts), []
+        for path, stated in entries("genesis.parties", own.parties, PartySpec):
+            party, id_ = known[stated.id], account_id(stated.id, "cash")
+            role = PARTY_ROLES.get(party.role or "")
+            parties.append(replace(stated, balance=None))
+            if stated.balance == "none":
+                continue
+            if role == "vasp" and party.licence is None and party.id in only_in_register:
+                parties[-1] = replace(parties[-1], licence="LICENSED")
+            if stated.balance is None and party.id not in unprovided:
+                continue
+            if id_ in listed:
+                problem = f"genesis.accounts lists {id_} too; state the balance there"
+                self.errors.append(ScenarioError(f"{path}.balance", problem))
+                continue
+            account = AccountSpec(id=id_, owner=party.id, balance=stated.balance)
+            if id_ not in existing:
+                # An exchange can subscribe only for an account that it keeps as a custodian.
+                account = replace(
+                    account, custodian=party.id if role == "vasp" else party.custodian
+                )
+                if role == "vasp" and party.licence is None:
+                    parties[-1] = replace(parties[-1], licence="LICENSED")
+            self._written[f"genesis.accounts[{len(accounts)}]"] = path
+            accounts.append(account)
+        genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
+        scenario = replace(scenario, genesis=genesis)
+        if scenario.meanings.holder_accounts or not existing:
+            return self._with_single_accounts(scenario)
+        return scenario
+
+    def _with_single_accounts(self, scenario: Scenario) -> Scenario:
+        """Let auctions and trades keep securities in ``ID/cash``, unless one of their parties has
+        the account ``ID/bonds``."""
+        if not whole(scenario.workload):
+            return scenario
+        accounts = {account.id for account in merged(scenario).accounts}
+        written = tables(self._document, "workload")
+        workloads: list[Workload] = []
+        for workload, table in zip(scenario.workload, written, strict=True):
+            if isinstance(workload, Auction | Dvp) and "securities" not in table:
+                usual = (account_id(party, "bonds") for party in _traders(workload, scenario))
+                if accounts.isdisjoint(usual):
+                    workloads.append(replace(workload, securities="cash"))
+                    continue
+            workloads.append(workload)
+        return replace(scenario, workload=tuple(workloads))
+
+    def _series(self, scenario: Scenario, copies: Collection[str]) -> tuple[SeriesSpec, ...]:
+        """The scenario's series, with defaults for the terms that no included genesis gives."""
+        market = merged(scenario)
+        if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
+            market = replace(market, calendar=None)  # Validation reports it.
+        known = {series.id: series for series in market.series}
+        issuers = [party.id for party in market.parties if party.role in ("mof", "ministry")]
+        accounts = [account.id for account in market.accounts if account.owner in issuers]
+        tokens = token_decimals(self._document.get("genesis"))
+        completed = []
+        for stated in scenario.genesis.series:
+            series = known[stated.id]
+            if series.id in copies or series.instrument not in _WITH_DEFAULTS:
+                completed.append(stated)
+                continue
+            defaults: Raw = {}
+            if series.issue_date is None:
+                defaults["issue_date"] = first_business_day(scenario, market)
+            if series.issuer_account is None and len(accounts) == 1:
+                defaults["issuer_account"] = accounts[0]
+            if series.denomination is None and series.instrument == "commodity":
+                defaults["denomination"] = show_amount(Amount(1, series.id))
+            elif series.denomination is None:
+                code = series.currency or RawGenesis(self._document).home
+                defaults["denomination"] = show_amount(Amount(10 ** places_of(code, tokens), code))
+            if len(plain_words(defaults.get("denomination", ""))) != 2:
+                defaults.pop("denomination", None)  # The id or the currency is invalid.
+            completed.append(replace(stated, **defaults))
+        return tuple(completed)
+
+
+def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
+    """The parties that may get securities from a workload."""
+    if isinstance(workload, Dvp):
+        return list(workload.between)
+    if workload.dealers:
+        return list(workload.dealers)
+    parties = merged(scenario).parties
+    return [party.id for party in parties if PARTY_ROLES.get(party.role or "") == "dealer"]
+
+
+def _missing_verb(step: Raw) -> str:
+    hints = (typing_hint(key, VERB_NAMES) for key in step)
+    hint = next(filter(None, hints), ".")
+    return (
+        f"the step has no verb{hint} The verbs are {', '.join(VERB_NAMES)}; "
+        'for other transactions, use a workload of kind = "script"'
+    )
+
+
+def _lacks_type(step: Any) -> bool:
+    return isinstance(step, dict) and "tx" not in step and "body" not in step
+
+
+def _has_verb(step: Any) -> bool:
+    return _lacks_type(step) and not step.keys().isdisjoint(VERB_NAMES)

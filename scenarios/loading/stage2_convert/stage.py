@@ -1,0 +1,265 @@
+"""The stages that convert: ``expand`` completes the document, and ``convert`` makes its structs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+
+from scenarios import files
+from scenarios.errors import ScenarioError, ScenarioErrors
+from scenarios.faults import FAULTS, Fault
+from scenarios.files.references import Located
+from scenarios.files.summary import FileSummary
+from scenarios.loading.programmes.expansion import Programmes
+from scenarios.loading.stage1_read.by_hand import OPEN_ENDED
+from scenarios.loading.stage1_read.sources import Source, check_depth
+from scenarios.loading.stage1_read.stage import Read
+from scenarios.loading.stage2_convert import lengthening, load_options, older_schemas
+from scenarios.loading.stage2_convert.limits import expand_limits
+from scenarios.loading.stage2_convert.run_length import length_problem
+from scenarios.loading.stage2_convert.short_forms import ShortForms
+from scenarios.loading.stage2_convert.written_amounts import written_texts
+from scenarios.loading.user_notation import default_times
+from scenarios.loading.user_notation.notation import Notation, rewrite_early
+from scenarios.market.raw_genesis import RawGenesis
+from scenarios.places.city_names import unify_cities
+from scenarios.plan.node_names import resolve_nodes
+from scenarios.plan.selectors import with_owners_resolved
+from scenarios.schema import Scenario
+from scenarios.syntax import shorthands
+from scenarios.syntax.conversion import Converter, Families, struct_type
+from scenarios.syntax.earlier_amounts import EarlierReading
+from scenarios.syntax.field_remedies import Homes, homes_of
+from scenarios.syntax.minor_units import from_minor, minor_codes
+from scenarios.syntax.overrides import undecodable
+from scenarios.syntax.raw import Raw, array_at, table_at
+from scenarios.tables.meanings import Meanings
+from scenarios.tables.qbft_spec import expand_preset
+from scenarios.values.money import Decimals
+from scenarios.values.units import show_duration
+from scenarios.workload import WORKLOADS, Workload
+
+FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
+
+_HOMES: Final[Homes] = {
+    **homes_of(struct_type(Scenario)),
+    "extends": [""],
+    "replace": [""],
+    "steps": ["", "schedule"],
+}
+
+LoadBase = Callable[[Source], Scenario]
+"""Loads a base as a scenario of its own. Raises ``ScenarioErrors``."""
+
+
+class DataFiles:
+    """The summaries of a scenario's data files, and the warnings that concern no single one."""
+
+    def __init__(self) -> None:
+        self.summaries: Final[list[FileSummary]] = []
+        self._warnings: Final[dict[int, list[str]]] = {}
+        """The warnings by the number of files that were read before them."""
+
+    def add(self, finding: FileSummary | str) -> None:
+        if isinstance(finding, FileSummary):
+            self.summaries.append(finding)
+        else:
+            self._warnings.setdefault(len(self.summaries), []).append(finding)
+
+    def warnings_after(self, count: int) -> list[str]:
+        """The warnings that arose when ``count`` files had been read."""
+        return self._warnings.get(count, [])
+
+    @property
+    def fields(self) -> tuple[str, ...]:
+        """The paths of the values that came from the files."""
+        return tuple(summary.field for summary in self.summaries)
+
+
+class Expanded(msgspec.Struct, frozen=True, kw_only=True):
+    """A document in its long form, with the contents of its data files. The rewriters that it
+    holds can trace an error back to what the user wrote."""
+
+    read: Read
+    guess: older_schemas.DayGuess
+    short: ShortForms
+    programmes: Programmes
+    placement: shorthands.CityPlacement
+    earlier: EarlierReading
+    written_texts: dict[str, str]
+    is_day_stated: bool
+    data_files: DataFiles
+    typed_balances: int
+    """The number of entries in ``genesis.balances`` before data files add theirs."""
+    located_in_files: Located
+    refused_paths: tuple[str, ...]
+    """The paths of the data files and limits that could not be read."""
+    errors: tuple[ScenarioError, ...]
+
+
+class Converted(msgspec.Struct, frozen=True):
+    """A scenario whose fields were converted one by one. If there are errors, an invalid field
+    has its default or ``FAILED``."""
+
+    expanded: Expanded
+    notation: Notation
+    scenario: Scenario
+    errors: tuple[ScenarioError, ...]
+
+
+def expand(
+    read: Read, guess: older_schemas.DayGuess, added_days: Raw | None, load_base: LoadBase
+) -> Expanded:
+    """Write out the short forms, and read the data files. ``added_days`` is a workload that the
+    file lacks. Raises ``ScenarioErrors`` for a document that is unsafe to convert."""
+    request, document = read.request, read.document
+    errors = [*read.errors, *expand_preset(document)]
+    is_day_stated = "day" in table_at(document, "calendar")
+    short = _expand_workloads(read, guess, added_days, load_base)
+    if request.settings:
+        check_depth(document, request.name)
+
+    # Errors and warnings quote amounts as they were written, so those are noted before they change.
+    earlier = EarlierReading(document)
+    wrong_limits = expand_limits(document)
+    texts = {} if request.is_stored else written_texts(document)
+    rewrite_early(document)
+
+    placement = shorthands.CityPlacement(document)
+    programmes = Programmes(document)
+    programmes.declare_series()
+    errors += from_minor(document, minor_codes(document.get("genesis")), _series_places(read))
+
+    data_files = DataFiles()
+    typed_balances = len(array_at(document, "genesis", "balances"))
+    wrong_files, located_in_files = files.expand(document, request.folder, data_files.add, earlier)
+    refused = [*wrong_files, *wrong_limits]
+    errors += refused
+    if not_text := undecodable(document, request.settings):
+        raise ScenarioErrors(request.name, [*errors, *not_text])
+
+    # Nodes can be named after the parties and cities of the data files.
+    short.complete_validators()
+    resolve_nodes(document, cities=unify_cities(document))
+    return Expanded(
+        read=read,
+        guess=guess,
+        short=short,
+        programmes=programmes,
+        placement=placement,
+        earlier=earlier,
+        written_texts=texts,
+        is_day_stated=is_day_stated,
+        data_files=data_files,
+        typed_balances=typed_balances,
+        located_in_files=located_in_files,
+        refused_paths=tuple(error.path for error in refused),
+        errors=tuple(errors),
+    )
+
+
+def convert(expanded: Expanded) -> Converted:
+    """Convert each field, and add the accounts, terms and auctions that need converted values."""
+    read, short, programmes = expanded.read, expanded.short, expanded.programmes
+    # Data files can add scripts that define series, so their places are looked up again.
+    notation = Notation(
+        read.document, _series_places(read), expanded.data_files.fields, expanded.typed_balances
+    )
+    errors = [*expanded.errors, *notation.rewrite_bodies(), *notation.amounts.rewrite_verbs()]
+    notation.times.add_default_times()
+
+    # A top-level key that the file already has there was not misplaced.
+    homes = {key: it for key, it in _HOMES.items() if it[0] or key not in read.source.top_level}
+    converter = Converter(FAMILIES, notation.plain, homes)
+    scenario: Scenario = converter.struct(Scenario, read.document)
+    for error in converter.errors:
+        # A refused file or limit has its error already.
+        if not any(f"{path}.".startswith(f"{error.path}.") for path in expanded.refused_paths):
+            errors.append(error)
+
+    expanded.guess.keep_if_long(scenario)
+    scenario = short.with_long_genesis(scenario, programmes.declared)
+    errors += short.errors
+    scenario = programmes.expand(scenario, is_sound=not errors)
+    errors += programmes.errors
+    errors += notation.amounts.problems(scenario)
+    errors += notation.times.bare_clock_problems(scenario, short.written_path)
+    if not errors:
+        _refuse_endless(scenario, read)
+        scenario = load_options.apply(with_owners_resolved(scenario), read)
+        scenario = lengthening.fit(
+            scenario,
+            read.by_hand,
+            load_options.load_end_us(scenario) if read.by_hand.load else 0,
+            is_open_ended=read.request.name in OPEN_ENDED,
+            may_extend="duration" not in read.overridden,
+        )
+        _refuse_endless(scenario, read)  # an option may have lengthened the run
+        read.by_hand.note_fault_budget(scenario)
+        errors += read.by_hand.problems(scenario)
+    return Converted(expanded, notation, scenario, tuple(errors))
+
+
+def _refuse_endless(scenario: Scenario, read: Read) -> None:
+    """Raises ``ScenarioErrors`` at once, because validation would go through all the days. A test
+    or a user who ends the run may give any duration, and a stored run always opens."""
+    if read.request.is_stored or not read.request.runs_to_end:
+        return
+    if problem := length_problem(scenario):
+        raise ScenarioErrors(read.request.name, [ScenarioError("duration", problem)])
+
+
+def _expand_workloads(
+    read: Read, guess: older_schemas.DayGuess, added_days: Raw | None, load_base: LoadBase
+) -> ShortForms:
+    """Make workloads of the steps, and state the business days on which they run."""
+    short = ShortForms(read.document)
+    short.move_steps()
+    short.name_commodities()
+    _state_clock(read, short, load_base)
+    if added_days:  # last, so that the other workloads keep their random numbers
+        read.document["workload"].append(added_days)
+    if short.days_implied_by:
+        guess.try_real_days(read.document)
+    if not read.request.is_stored:
+        short.note_origins(read.source)
+    shorthands.default_to_clients(read.document)
+    return short
+
+
+def _state_clock(read: Read, short: ShortForms, load_base: LoadBase) -> None:
+    """Write the length of a day and the first day's start into the document, as schema 6 means
+    them. What a variant inherits keeps the meaning that it has in its base."""
+    document = read.document
+
+    def has_real_clock(source: Source | None) -> bool:
+        meanings = source.meanings if source and source.depth else Meanings.of(document)
+        return meanings.real_clock
+
+    def starts_at_zero(path: str) -> bool:
+        is_implied = short.written_path(path) == "steps"
+        return has_real_clock(read.origin(short.days_implied_by if is_implied else path))
+
+    default_times.start_at_zero(document, starts_at_zero)
+    calendar = document.get("calendar", {})
+    if not isinstance(calendar, dict) or "day" in calendar:
+        return
+    base = read.source.defaulting("calendar.day")
+    if has_real_clock(base):
+        document["calendar"] = calendar | {"day": "24h"}
+    elif Meanings.of(document).real_clock:
+        # A base that is incomplete by itself has no length of day, so the older guess applies.
+        with suppress(ScenarioErrors):
+            day_us = load_base(base).calendar.day
+            document["calendar"] = calendar | {"day": show_duration(day_us)}
+
+
+def _series_places(read: Read) -> Decimals:
+    """The decimal places of each series whose amounts may be written in major units."""
+    # Older stored scenarios are in minor units, even where a release kept a decimal point.
+    if read.request.is_stored and not Meanings.of(read.document).explicit_amounts:
+        return {}
+    return RawGenesis(read.document).series_places()

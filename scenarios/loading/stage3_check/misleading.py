@@ -1,0 +1,91 @@
+"""Reports the amounts and prices that a user probably meant in another unit.
+
+Their values are the same in every schema. The file that states an amount decides whether it is
+refused or gets a warning, so a base of an older schema still serves a newer variant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
+from scenarios.errors import ScenarioError
+from scenarios.loading.stage1_read.sources import Source
+from scenarios.market.raw_genesis import RawGenesis
+from scenarios.syntax.raw import Raw, tables
+from scenarios.tables.meanings import Meanings
+from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
+
+Origin = Callable[[str], Source | None]
+"""Gives the file that states the value at a path; None for an override."""
+
+
+def judge_amounts(
+    doubts: Mapping[str, str], document: Raw, origin: Origin
+) -> tuple[list[ScenarioError], list[str]]:
+    """The errors, and at most one warning, for the ``doubts`` about amounts, by their paths."""
+    errors, warnings = [], []
+    for path, doubt in doubts.items():
+        source = origin(path)
+        if source and not source.is_by_user and not source.meanings.explicit_amounts:
+            continue
+        meanings = source.meanings if source and source.depth else Meanings.of(document)
+        if meanings.explicit_amounts:
+            errors.append(ScenarioError(path, doubt))
+        else:
+            warnings.append(f"{path}: {doubt}")
+    return errors, _first(warnings, "amounts")
+
+
+def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> list[str]:
+    """At most one warning for the typed prices that are far from 100. The readers of data files
+    have judged the ``imported`` arrays."""
+    units = RawGenesis(document).series_units()
+    warnings = []
+    for path, table, keys in _priced_tables(document, imported, units):
+        if units.get(str(table.get("series"))) in COMMODITY_UNITS:
+            continue
+        for key in keys:
+            if doubt := price_doubt(table.get(key)):
+                source = origin(f"{path}.{key}")
+                if source is None or source.is_by_user:
+                    warnings.append(f"{path}.{key}: {doubt}")
+    return _first(warnings, "prices")
+
+
+def _priced_tables(
+    document: Raw, imported: tuple[str, ...], units: Mapping[str, str]
+) -> Iterator[tuple[str, Raw, Sequence[str]]]:
+    """Yield each table of a valid document that may have prices per 100: path, table and keys."""
+    for index, series in enumerate(tables(document.get("genesis", {}), "series")):
+        yield f"genesis.series[{index}].tax", series.get("tax", {}), ["issue_price"]
+        if units.get(str(series.get("id"))) not in COMMODITY_UNITS:
+            yield f"genesis.series[{index}]", series, ["price"]
+    for index, workload in enumerate(tables(document, "workload")):
+        path = f"workload[{index}]"
+        if workload["kind"] == "offer":
+            yield path, workload, ["price"]
+        if prices := workload.get("prices"):
+            yield f"{path}.prices", prices, list(prices)
+        for field in ("rows", "bids", "steps"):
+            if f"{path}.{field}" in imported:
+                continue
+            for number, row in enumerate(tables(workload, field)):
+                place = f"{path}.{field}[{number}]"
+                if "issue" in row:
+                    if units.get(row["issue"].rpartition(" ")[2]) not in COMMODITY_UNITS:
+                        yield place, row, ["price"]
+                elif field == "steps":
+                    yield (
+                        f"{place}.body",
+                        row.get("body", {}),
+                        PRICE_FIELDS.get(row.get("tx", ""), ()),
+                    )
+                else:
+                    yield place, row, ["price", "clean_price", "dirty_price"]
+
+
+def _first(warnings: list[str], noun: str) -> list[str]:
+    if len(warnings) > 1:
+        return [f"{warnings[0]} (the first of {len(warnings):,} doubtful {noun})"]
+    return warnings

@@ -1,0 +1,148 @@
+"""The stages that validate: ``check`` applies the rules, and ``accept`` raises all errors."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import msgspec
+from msgspec.structs import replace
+
+from scenarios.errors import ScenarioError, ScenarioErrors, printable
+from scenarios.files.summary import FileSummary
+from scenarios.loading.cross_field_rules.rules import problems
+from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.stage1_read.stage import Read, is_within
+from scenarios.loading.stage2_convert.stage import Converted, Expanded
+from scenarios.loading.stage2_convert.written_amounts import with_written_amount
+from scenarios.loading.stage3_check.implied import with_implied
+from scenarios.loading.stage3_check.misleading import judge_amounts
+from scenarios.loading.user_notation.notation import Notation
+from scenarios.plan import needed_days
+from scenarios.schema import Scenario
+from scenarios.tables.meanings import Meanings
+
+
+class Checked(msgspec.Struct, frozen=True):
+    """A scenario with the errors of all stages so far."""
+
+    converted: Converted
+    scenario: Scenario
+    errors: tuple[ScenarioError, ...]
+    conflicts: frozenset[ScenarioError]
+    """The errors that span several fields."""
+    needs_day: str
+    """The path of a workload or step that needs a business day although none is opened, if any."""
+
+
+class Valid(msgspec.Struct, frozen=True):
+    """A scenario without errors, and what its warnings need to know about its file."""
+
+    expanded: Expanded
+    notation: Notation
+    scenario: Scenario
+    needs_day: str
+    misleading_amounts: tuple[str, ...]
+    """The warnings about amounts that a later schema would refuse."""
+
+    @property
+    def read(self) -> Read:
+        return self.expanded.read
+
+
+def check(converted: Converted) -> Checked:
+    """Apply the rules that span several fields, and the defaults that need a valid scenario."""
+    read, scenario = converted.expanded.read, converted.scenario
+    conflicts = problems(scenario, {error.path for error in converted.errors})
+    errors = [*converted.errors, *conflicts]
+    if not errors:
+        scenario, errors = with_implied(scenario)
+    needs_day = ""
+    # The search plans the steps, so it is skipped unless it can add days or lead to a warning.
+    is_wanted = Meanings.of(read.document).implied_days or read.request.report is not None
+    if is_wanted and not read.request.is_stored:
+        needs_day = needed_days.unmet_need(read.document, scenario, is_valid=not errors)
+    return Checked(converted, scenario, tuple(errors), frozenset(conflicts), needs_day)
+
+
+def accept(checked: Checked) -> Valid:
+    """Raises ``ScenarioErrors`` with all errors, each where the user wrote its cause."""
+    expanded, notation = checked.converted.expanded, checked.converted.notation
+    read = expanded.read
+    refused, misleading = judge_amounts(_amount_doubts(checked), read.document, read.origin)
+    errors = _as_written([*checked.errors, *refused], expanded)
+    if read.request.is_stored:
+        errors = [error for error in errors if not error.only_new_runs]
+    expanded.guess.confirm(read.document, has_errors=bool(errors))
+    if errors:
+        raise ScenarioErrors(read.request.name, _located(errors, expanded, checked.conflicts))
+    return Valid(expanded, notation, checked.scenario, checked.needs_day, tuple(misleading))
+
+
+def _amount_doubts(checked: Checked) -> dict[str, str]:
+    """Path -> why an amount there misleads, in the file or in a data file's cell."""
+    expanded = checked.converted.expanded
+    if expanded.read.request.is_stored:
+        return {}
+    summaries = expanded.data_files.summaries
+    in_cells = {
+        summary.field: summary.amount_doubt for summary in summaries if summary.amount_doubt
+    }
+    return checked.converted.notation.amounts.doubts | in_cells
+
+
+def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[ScenarioError]:
+    """Restate the errors about copied auctions, rewritten amounts and data files' rows."""
+    errors = expanded.programmes.located(errors)
+    errors = [with_written_amount(error, expanded.written_texts) for error in errors]
+    return expanded.located_in_files(errors)
+
+
+def _located(
+    errors: list[ScenarioError], expanded: Expanded, conflicts: frozenset[ScenarioError]
+) -> Iterator[ScenarioError]:
+    """Give the errors their paths and lines, or their options, and add the likely causes."""
+    read, by_hand = expanded.read, expanded.read.by_hand
+    errors = [expanded.placement.located(error) for error in errors]
+    errors = [replace(error, path=expanded.short.written_path(error.path)) for error in errors]
+    errors = [replace(error, path=by_hand.written_path(error.path)) for error in errors]
+    errors = [*_likely_causes(errors, expanded.data_files.summaries), *errors]
+    errors = _with_lines(errors, read.source, [*read.overridden, *by_hand.lines], conflicts)
+    if conflicts:
+        errors += (ScenarioError("--set", likely_cause) for likely_cause in read.lost_cities)
+    return by_hand.located(errors)
+
+
+def _likely_causes(
+    errors: list[ScenarioError], summaries: list[FileSummary]
+) -> Iterator[ScenarioError]:
+    """The doubts about files' encodings, if the errors quote letters that a wrong guess changes,
+    and about the dates of a file with errors. The errors' own advice, such as adding a party, would
+    otherwise hide that cause."""
+    has_letters = any(it.isalpha() and not it.isascii() for error in errors for it in error.message)
+    for summary in summaries:
+        doubts = [summary.encoding_doubt] if has_letters else []
+        if any(error.path.startswith(summary.field) for error in errors):
+            doubts.append(summary.date_doubt)
+        for doubt in filter(None, doubts):
+            yield ScenarioError(summary.field, printable(f"{summary.file}: {doubt}"))
+
+
+def _with_lines(
+    errors: list[ScenarioError],
+    source: Source,
+    changed: list[str],
+    conflicts: frozenset[ScenarioError],
+) -> list[ScenarioError]:
+    """Deduplicate errors, add their line numbers and sort them in file order. ``conflicts`` are
+    the errors across fields, which a variant can cause in a base that is valid by itself."""
+    located = []
+    for error in dict.fromkeys(errors):
+        from_file = not is_within(error.path, changed)
+        found = source.located(error) if from_file and error.line is None else error
+        if found.file and error in conflicts:
+            field = error.path.partition("[")[0]
+            text = f"{found.message} It" if found.message.endswith("?") else f"{found.message}; it"
+            text += f' is inherited: override it, or drop it with replace = ["{field}"]'
+            found = replace(found, message=text)
+        located.append(found)
+    return sorted(located, key=lambda error: (error.file, error.line or 0))

@@ -1,0 +1,47 @@
+"""Warns where weekends and holidays don't pass as the author of a scenario probably expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+
+from nodes.ledger.conventions.calendar import ONE_DAY
+from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.loading.user_notation.default_times import SENDING_TIMES
+from scenarios.schema import Scenario
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
+
+
+def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
+    """Warn of the first closed day that real days skip, or of the first step on a closed day."""
+    if isinstance(days, RealWeeks):
+        yield from islice(_steps_on_closed_days(scenario, days), 1)
+    elif days.is_real:
+        yield from _skipped_days(scenario, days)
+
+
+def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
+    week = (days.first + number * ONE_DAY for number in range(7))
+    closed = (it for it in (*week, *days.closed.holidays) if it > days.first and it in days.closed)
+    if (skipped := min(closed, default=None)) and days.time_on(skipped) < scenario.duration:
+        yield (
+            f"time stands still on weekends and holidays, first on {skipped}, so timers and "
+            "repairs pause there; with schema = 3 the clock runs through them"
+        )
+
+
+def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
+    for index, workload in enumerate(scenario.workload):
+        fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
+        times_us = {it: getattr(workload, it) for it in fields}
+        if isinstance(workload, Script | Verbs):
+            starts_us = [step.at for step in workload.steps]
+            times_us = {f"steps[{n}].at": at_us for n, at_us in enumerate(starts_us)}
+        for field, at_us in times_us.items():
+            if at_us is not None and at_us not in days:
+                yield (
+                    f"workload[{index}].{field} falls on {days.date_at(at_us)}, when the market is "
+                    "closed; the clock runs through closed days, so write a date and time instead"
+                )

@@ -1,0 +1,61 @@
+"""Warns of limits on holders that bind no party of the scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.transactions import PartyRegister, SeriesRestrict
+from nodes.ledger.values.records import LIMITS
+from scenarios.errors import Advisory
+from scenarios.loading.cross_field_rules.planned_issues import outline
+from scenarios.market.genesis import rules_version
+from scenarios.plan.context import cheap_context
+from scenarios.schema import Scenario
+from scenarios.tables.genesis_spec import HOLDER_ROLES
+from scenarios.workload.base import Context
+from scenarios.workload.market import Market
+
+
+def idle_limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
+    """Yield a warning for each limit, in ``rules`` or a ``restrict``, that binds no party."""
+    draws_parties = any(isinstance(workload, Market) for workload in scenario.workload)
+    if draws_parties or not RuleSet(rules_version(scenario)).holder_limits:
+        return
+    context = cheap_context(scenario)
+    stated = list(dict.fromkeys(_stated_limits(context)))
+    if not stated:
+        return
+    holders = _possible_holders(context)
+    countries = {party.id: party.country for party in context.genesis.parties}
+    homes = {account.id: countries[account.owner] for account in context.genesis.accounts}
+    for place, id_, field in stated:
+        limit, series = LIMITS[field], context.series(id_)
+        problem = f"{limit.name} in {place} of {id_} binds no party"
+        if limit.binds == "buyer-abroad":
+            home = homes.get(series.issuer_account) if series else None
+            if all(country == home for _, country in holders):
+                yield Advisory(f"{problem}: none is outside {home}; state each party's `country`")
+        elif all(role != "investor" for role, _ in holders):
+            yield Advisory(f'{problem}: it applies to the role "investor", which no party has')
+
+
+def _stated_limits(context: Context) -> Iterator[tuple[str, str, str]]:
+    """Yield (place, series, field) for each limit that the scenario sets."""
+    for id_, definition in context.definitions().items():
+        for field in definition.series.rules.limits:
+            yield "the rules", id_, field
+    for _, body in outline(context, ("SERIES_RESTRICT",)):
+        if isinstance(body, SeriesRestrict):
+            for field, value in body.changes.items():
+                if value is not None:
+                    yield "a restrict", body.series, field
+
+
+def _possible_holders(context: Context) -> set[tuple[str, str]]:
+    """The (role, country) of the parties that may hold a series, now or after their onboarding."""
+    parties: set[tuple[str, str]] = {(it.role, it.country) for it in context.genesis.parties}
+    for _, body in outline(context, ("PARTY_REGISTER",)):
+        if isinstance(body, PartyRegister):
+            parties.add((body.role, body.country))
+    return {(role, country) for role, country in parties if role in HOLDER_ROLES}

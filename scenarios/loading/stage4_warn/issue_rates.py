@@ -1,0 +1,85 @@
+"""Warns of planned issues that lack a price of their own, an exchange rate or a metal price.
+
+The programme cap is in US dollars, so the ledger values every issue at recent fixings.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+
+from nodes.ledger.conventions.calendar import business_days_before
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.values.codes import E_FX_STALE
+from scenarios.loading.cross_field_rules.planned_issues import issues
+from scenarios.loading.stage4_warn.cash_guesses import cash_warnings
+from scenarios.loading.stage4_warn.step_roles import role_warnings
+from scenarios.market.genesis import new_defaults_setting
+from scenarios.market.genesis_merge import NOTHING
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
+from scenarios.schema import Scenario
+from scenarios.workload.auction import Auction
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.market import Market
+from scenarios.workload.offer import Offer
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs, planner_after
+
+
+def verb_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for each price or time of an issue's business that its verb doesn't show,
+    for each verb that its parties' roles forbid, and one for all guessed cash accounts."""
+    if Verbs in map(type, scenario.workload):
+        context = cheap_context(scenario)
+        planner, plan = planner_after(context, 0), []
+        for workload in context.workloads:
+            if isinstance(workload, Verbs):
+                plan += workload.expand(planner)[0]
+        for verb, note in planner.notes:
+            yield f'"{verb}" {note}'
+        yield from role_warnings(context, planner.names, plan)
+        yield from cash_warnings(context, planner.cash_accounts.guesses, plan)
+
+
+def rate_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for the first issue that lacks a recent fixing of each currency or metal."""
+    kinds = set(map(type, scenario.workload))
+    if Market in kinds or kinds.isdisjoint((Auction, Offer, Commodity, Script, Verbs)):
+        return  # a market draws its own days and fixings
+    if any(it.code == E_FX_STALE for it in scenario.expect.receipts):
+        return
+    context = cheap_context(scenario)
+    if not context.genesis.policies.has_cap:
+        return
+    own, warned, alternative = scenario.genesis, set(), ""
+    if own.include == NOTHING and own.policies.programme_cap is None:
+        alternative = f", or set {new_defaults_setting(scenario)} for a market without a cap"
+    home, closed, known = context.genesis.currency, context.closed(), context.definitions()
+    max_age = context.genesis.policies.fx_max_age_business_days
+    for index, id_, _, today, fixings, _ in issues(context):
+        fixed = {name: day for name, (day, _) in fixings.items()}
+        if id_ not in known:
+            continue
+        series, oldest = known[id_].series, business_days_before(today, max_age, closed)
+        currency = home if series.metal else series.currency
+        if currency != USD and fixed.get(currency, date.min) < oldest:
+            lacking = f"rate of {currency} per {USD}"
+            remedy = f"per_usd = {{ {currency} = RATE }} in the days workload"
+        elif series.metal and fixed.get(series.metal, date.min) < oldest:
+            lacking, remedy = (
+                f"price of {series.metal}",
+                "a `price` on the series or the verb, or a commodity workload",
+            )
+        else:
+            continue
+        if lacking in warned:
+            continue
+        warned.add(lacking)
+        entry = workload_name(scenario.workload, index)
+        yield (
+            f"{entry} issues {id_} on {today}, but no {lacking} is fixed between "
+            f"{oldest} and that step. The ledger needs it to count the issue against the programme "
+            f"cap in {USD}, and will answer {E_FX_STALE}. Supply it in time, with {remedy}"
+            f"{alternative}"
+        )

@@ -1,0 +1,168 @@
+"""Warns where a market relies on defaults that schema 3 changes: the issuance cap, the rules that
+an empty genesis took from Pakistan, and the account that receives a holder's income."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.conventions.currencies import USD, amount
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.metals import value_cents
+from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
+from nodes.ledger.issuance.allotment import non_competitive_ceiling
+from nodes.ledger.values.codes import E_CAP
+from nodes.ledger.versions import RULES_V5
+from scenarios.loading.cross_field_rules.planned_issues import issues, outline
+from scenarios.loading.stage3_check.implied import uncounted_series
+from scenarios.loading.stage4_warn.unequal_coupons import unequal_coupon_warnings
+from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
+from scenarios.market.genesis import (
+    has_new_defaults,
+    make_genesis,
+    new_defaults_setting,
+    under_rules,
+)
+from scenarios.market.genesis_merge import NOTHING, merged
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
+from scenarios.schema import Scenario
+from scenarios.support.short_lists import listed
+from scenarios.values.derived_ids import account_id
+from scenarios.workload.base import Context
+from scenarios.workload.dvp import Dvp
+from scenarios.workload.script import Script
+
+
+def market_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield the warnings of a valid scenario."""
+    if not merged(scenario).series and not any(isinstance(it, Script) for it in scenario.workload):
+        return
+    context = cheap_context(scenario)
+    if uncounted := uncounted_series(scenario):
+        yield (
+            "genesis.policies.programme_cap doesn't count the opening holdings of "
+            f"{listed(uncounted, 3)}; to count them, set schema = 3, or give each series per_usd"
+        )
+    yield from _stranded_income(scenario, context)
+    yield from unequal_coupon_warnings(scenario, context)
+    if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
+        neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), context.keys)
+        for find in (_cap, _auction_policies, _countries):
+            if text := next(find(context, neutral), ""):
+                yield f"{text}, or set {new_defaults_setting(scenario)}"
+
+
+def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
+    """Describe the planned issues that exceed a cap which the scenario doesn't state."""
+    genesis, known, cents = context.genesis, context.definitions(), Counter[str]()
+    cap = genesis.policies.programme_cap_cents
+    if cap is None or neutral.policies.has_cap:
+        return
+    for it in (it for it in genesis.balances if it.fx_rate_e4):
+        scale = genesis.minor_per_unit(genesis.currency_of(it.asset))
+        cents[it.asset] += locked_value_cents(it.amount, it.fx_rate_e4, scale)
+    for issue in (it for it in issues(context) if it.series in known):
+        series = known[issue.series].series
+        values = {name: value for name, (_, value) in issue.fixings.items()} | {USD: UNIT_E4}
+        rate_e4 = values.get(genesis.currency if series.metal else series.currency)
+        if rate_e4 and series.metal:
+            cents[series.id] += value_cents(issue.amount, values.get(series.metal, 0), rate_e4)
+        elif rate_e4:
+            scale = genesis.minor_per_unit(series.currency)
+            cents[series.id] += locked_value_cents(issue.amount, rate_e4, scale)
+        if (total := sum(it for id_, it in cents.items() if id_ not in issue.redeemed)) > cap:
+            entry = workload_name(context.workloads, issue.workload)
+            yield (
+                f"{entry} issues {series.id} on {issue.day}, which leaves up to "
+                f"{amount(total, USD)} outstanding. Above Pakistan's cap of {amount(cap, USD)} "
+                f"the ledger answers {E_CAP}; state genesis.policies.programme_cap"
+            )
+
+
+def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
+    """Describe the allotments and bids that Pakistan's auction rules change."""
+    types, known = ("AUCTION_OPEN", "BID", "AUCTION_ALLOT"), context.definitions()
+    ceilings: dict[str, list[int]] = {}
+    others = outline(replace(context, genesis=neutral), types)
+    for (index, body), (_, other) in zip(outline(context, types), others, strict=False):
+        entry = workload_name(context.workloads, index)
+        match body:
+            case tx.AuctionOpen() if body.series in known:
+                series, both = known[body.series].series, (context.genesis, neutral)
+                ceilings[body.id] = [
+                    non_competitive_ceiling(it, series).of(body.target) for it in both
+                ]
+            case tx.Bid(price_e4=None, rate_e4=None) if (
+                len({body.amount <= it for it in ceilings.get(body.auction, ())}) > 1
+            ):
+                yield (
+                    f"{entry}: Pakistan's ceiling decides on a non-competitive bid in "
+                    f"{body.auction}; state genesis.policies.ncb_share, ncb_floor and ncb_limit"
+                )
+            case tx.AuctionAllot() if body != other:
+                yield (
+                    f"{entry}: the allotments of {body.auction} are rounded to "
+                    "Pakistan's step; state genesis.policies.pro_rata_step"
+                )
+
+
+def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
+    """Describe the series that treat a party as Pakistani only because it states no country."""
+    owners = {it.owner for it in neutral.accounts}
+    pairs = zip(context.genesis.parties, neutral.parties, strict=True)
+    unstated = [it for it, other in pairs if it != other and it.id in owners and it.role != "mof"]
+    for series in (it.series for it in context.definitions().values()) if unstated else ():
+        taxed = (it.country for it in series.tax.countries) if series.tax else ()
+        country = unstated[0].country
+        if country in (*series.rules.countries, *taxed) or "max_abroad_e4" in series.rules.limits:
+            yield (
+                f"{series.id} treats {listed((it.id for it in unstated), 3)} as resident in "
+                f"{country} by default; state the country of each party"
+            )
+
+
+def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
+    """Warn if income reaches another account than the one from which its holder pays."""
+    accounts, is_new = merged(scenario).accounts, has_new_defaults(scenario)
+    paying = {holding: [cash] for holding, cash in usual_cash_accounts(accounts).items()}
+    paying |= paying_accounts(accounts, scenario.workload)
+    paid = {it.id: it.cash_account or it.id for it in context.genesis.accounts}
+    stranded = {
+        it.id: cash
+        for it in accounts
+        for cash in paying.get(it.id, ())
+        if it.cash_account is None and cash != paid[it.id]
+    }
+    if stranded and (holders := sorted(stranded.keys() & _earners(context))):
+        first, rest = holders[0], listed(holders[1:], 2)
+        yield (
+            f"coupons and redemptions go to {paid[first]}, but its owner pays from "
+            f"{stranded[first]}{rest and f' (likewise for {rest})'}; state the cash_account of "
+            f"{first}{'' if is_new else f', or set {new_defaults_setting(scenario)}'}"
+        )
+
+
+def _earners(context: Context) -> set[str]:
+    """The accounts that hold a series, or plan to acquire it, before it pays in the run."""
+    held = {(it.account, it.asset) for it in context.genesis.balances}
+    for load in (it for it in context.workloads if isinstance(it, Dvp)):
+        held.update((account_id(party, load.securities), load.series) for party in load.between)
+    earners, sold = set[str](), dict[str, str]()
+    acquiring = ("AUCTION_OPEN", "BID", "OFFER_OPEN", "SUBSCRIBE", "DVP_PROPOSE", *tx.TRANSFERS)
+    for _, body in outline(context, (*acquiring, "COUPON_PAY", "REDEEM")):
+        match body:
+            case tx.AuctionOpen(series=series) | tx.OfferOpen(amount=tx.Money(asset=series)):
+                sold[body.id] = series
+            case tx.Bid(auction=sale) | tx.Subscribe(offer=sale):
+                held.add((body.securities_account, sold.get(sale, "")))
+            case tx.DvpPropose():
+                held.add((body.delivery.target, body.delivery.amount.asset))
+            case _ if tx.deal_kind(body) == "transfer":
+                held.update((leg.target, leg.amount.asset) for leg in body.legs())
+            case tx.CouponPay() | tx.Redeem():
+                earners.update(account for account, asset in held if asset == body.series)
+    return earners

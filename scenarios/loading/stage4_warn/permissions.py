@@ -1,0 +1,105 @@
+"""Warns of business that the ledger will refuse, because a party lacks the role or the licence."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.codes import E_LICENCE
+from scenarios.loading.cross_field_rules.planned_issues import outline
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
+from scenarios.schema import Scenario
+from scenarios.values.derived_ids import account_id
+from scenarios.workload.auction import Auction, no_bidder
+from scenarios.workload.base import Context
+from scenarios.workload.dvp import Dvp
+from scenarios.workload.log import Log, LogRow
+from scenarios.workload.onboarding import Onboarding
+from scenarios.workload.script import Script
+
+BUSINESS: Final = ("DVP_PROPOSE", "PAYMENT_QUEUE", *sorted(tx.TRANSFERS))
+
+
+def permission_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield the warnings of a valid scenario, at most one of each kind for a party."""
+    if any(isinstance(it, Auction | Dvp | Log | Script) for it in scenario.workload):
+        context = cheap_context(scenario)
+        yield from _bidders_without_role(context)
+        yield from _exchanges_without_licence(context)
+
+
+def _bidders_without_role(context: Context) -> Iterator[str]:
+    others = {it.id: it.role for it in context.genesis.parties if it.role != "dealer"}
+    for index, workload in enumerate(context.workloads):
+        if not isinstance(workload, Auction):
+            continue
+        for party, _ in workload.placed_bids(context):
+            if party in others:
+                problem = no_bidder(party, context.role_word(party, others.pop(party)))
+                yield f"{workload_name(context.workloads, index)}: {problem}"
+
+
+def _exchanges_without_licence(context: Context) -> Iterator[str]:
+    licences = _lasting_licences(context)
+    if not licences:
+        return
+    firms = {it.id: it.custodian or it.owner for it in context.genesis.accounts}
+    for index, account, only_receives in _used_accounts(context):
+        firm = firms.get(account, "")
+        may_receive = licences.get(firm) in context.genesis.policies.custody_states
+        if firm in licences and not (only_receives and may_receive):
+            del licences[firm]
+            is_listed = any(party.id == firm for party in context.stated_parties)
+            remedy = f'add licence = "LICENSED" to "{firm}" in genesis.parties'
+            if not is_listed:
+                remedy = f'add {{ id = "{firm}", licence = "LICENSED" }} to genesis.parties'
+            yield (
+                f'{workload_name(context.workloads, index)}: the exchange "{firm}" has no licence '
+                f"and no step gives it one, so the ledger will answer {E_LICENCE}; {remedy}"
+            )
+
+
+def _lasting_licences(context: Context) -> dict[str, str]:
+    """The licence states of the exchanges that are not licensed, and that no step licenses."""
+    exchanges = [party for party in context.genesis.parties if party.role == "vasp"]
+    licences: dict[str, str] = {it.id: it.licence for it in exchanges if it.licence != "LICENSED"}
+    for workload in context.workloads:
+        if isinstance(workload, Onboarding):
+            for firm in workload.applicants(context):
+                licences.pop(firm, None)
+    for _, body in outline(context, ("LICENCE_SET",)):
+        if isinstance(body, tx.LicenceSet) and body.state == "LICENSED":
+            licences.pop(body.party, None)
+    return licences
+
+
+def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
+    """Yield (workload, account, whether it only receives) for the planned trades and payments."""
+    bodies = list(outline(context, BUSINESS))
+    for index, workload in enumerate(context.workloads):
+        if isinstance(workload, Dvp):
+            for party in workload.between:
+                yield index, account_id(party, workload.securities), False
+        elif isinstance(workload, Log):
+            sample = replace(workload, rows=_first_rows(workload))
+            bodies += [(index, body) for _, body in sample.transactions(context)]
+    for index, body in bodies:
+        if isinstance(body, tx.DvpPropose):
+            yield index, body.delivery.source, False
+            yield index, body.delivery.target, False
+        for leg in tx.paid_legs(body):
+            yield index, leg.source, False
+            yield index, leg.target, True
+
+
+def _first_rows(log: Log) -> tuple[LogRow, ...]:
+    """One row for each name in each of its parts, so that a long log isn't planned once more."""
+    rows: dict[tuple[str, str, bool], LogRow] = {}
+    for row in log.rows:
+        rows.setdefault(("from", row.from_, row.is_trade), row)
+        rows.setdefault(("to", row.to, row.is_trade), row)
+    return tuple(rows.values())

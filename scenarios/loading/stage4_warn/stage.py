@@ -1,0 +1,221 @@
+"""The stage that warns: it reports the options' notes, the data files and ``WARNINGS``.
+
+A new rule in ``WARNINGS`` yields ``AdviceText``, and a reader of data files gives new advice with
+``FileSummary.recommend``. Plain strings and ``Advisory`` are the warnings of earlier releases,
+which users may treat as errors.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final
+
+from scenarios.errors import AdviceText, Advisory, printable
+from scenarios.faults.network import Link
+from scenarios.files.summary import FileSummary, Report
+from scenarios.loading.cross_field_rules.expect import limit_warnings, placement_warnings
+from scenarios.loading.cross_field_rules.placement import city_warnings
+from scenarios.loading.programmes.first_week import first_week_warnings
+from scenarios.loading.programmes.rollover import rollover_warnings
+from scenarios.loading.stage1_read.by_hand import FAULT, Note
+from scenarios.loading.stage1_read.overridden import override_warnings
+from scenarios.loading.stage2_convert import lengthening, older_schemas
+from scenarios.loading.stage3_check.misleading import price_warnings
+from scenarios.loading.stage3_check.stage import Valid
+from scenarios.loading.stage4_warn.backlog import backlog_warnings
+from scenarios.loading.stage4_warn.behaviours import behaviour_warnings
+from scenarios.loading.stage4_warn.besu_costs import besu_cost_advice
+from scenarios.loading.stage4_warn.calendar_gaps import warn_of_calendar_gaps
+from scenarios.loading.stage4_warn.closed_days import closed_day_warnings
+from scenarios.loading.stage4_warn.collateral import collateral_warnings
+from scenarios.loading.stage4_warn.country_codes import code_warnings
+from scenarios.loading.stage4_warn.even_load import lock_warnings
+from scenarios.loading.stage4_warn.few_leaders import few_leaders_advice
+from scenarios.loading.stage4_warn.idle_limits import idle_limit_warnings
+from scenarios.loading.stage4_warn.issue_rates import rate_warnings, verb_warnings
+from scenarios.loading.stage4_warn.load_limits import load_limit_advice
+from scenarios.loading.stage4_warn.market_warnings import market_warnings
+from scenarios.loading.stage4_warn.old_rules import upgrade_warnings
+from scenarios.loading.stage4_warn.opening_holdings import (
+    holding_warnings,
+    unknown_country_warnings,
+)
+from scenarios.loading.stage4_warn.own_leaders import unused_order_warnings
+from scenarios.loading.stage4_warn.permissions import permission_warnings
+from scenarios.loading.stage4_warn.replaced_keys import replaced_key_warnings
+from scenarios.loading.stage4_warn.resent_messages import resent_message_advice
+from scenarios.loading.stage4_warn.scripted_rates import scripted_rate_warnings
+from scenarios.plan.context import cheap_context
+from scenarios.plan.timetable import timetable_of
+from scenarios.schema import Calendar, Network, Scenario, is_long
+from scenarios.syntax.party_names import matches_note
+from scenarios.workload.log import Log
+
+MAX_USUAL_LOSS_PPM: Final = 200_000
+
+WarningRule = Callable[[Valid], Iterable[str]]
+
+
+def warn(valid: Valid, report: Report) -> None:
+    """Pass everything that a user should know about a valid scenario to ``report``."""
+    data_files = valid.expanded.data_files
+    _complete_summaries(valid.scenario, data_files.summaries)
+    warnings = [warning for rule in WARNINGS for warning in rule(valid)]
+
+    def report_as_written(texts: Iterable[str]) -> None:
+        for text in texts:
+            report(valid.expanded.short.written_path(text))
+
+    for note in valid.read.by_hand.notes:
+        report(Note(note))
+    report_as_written(valid.read.lost_cities)
+    report_as_written(data_files.warnings_after(0))
+    for count, summary in enumerate(data_files.summaries, start=1):
+        report(summary)
+        for text in summary.recommendations:
+            report(AdviceText(printable(f"{summary.file}: {text}")))
+        report_as_written(data_files.warnings_after(count))
+    report_as_written(warnings)
+
+
+def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> None:
+    """Add what depends on the run: how a log's rows are placed in it, the gaps of its calendars,
+    and the warnings that concern its dates."""
+    if not summaries:
+        return
+    by_field = {summary.field: summary for summary in summaries}
+    for index, workload in enumerate(scenario.workload):
+        if isinstance(workload, Log) and (summary := by_field.get(f"workload[{index}].rows")):
+            summary.notes += workload.remarks(cheap_context(scenario, index))
+    warn_of_calendar_gaps(scenario, summaries)
+    timetable = timetable_of(scenario, drawn=False)
+    last_day = timetable.date_at(scenario.duration)
+    for summary in summaries:
+        summary.run_warnings = summary.warnings_between(timetable.first, last_day)
+
+
+def _loosely_matched_names(valid: Valid) -> Iterator[str]:
+    """Warn of loose matches in the scenario's own rows. A data file's summary lists its own."""
+    for index, workload in enumerate(valid.scenario.workload):
+        path = f"workload[{index}].rows"
+        if not isinstance(workload, Log) or path in valid.expanded.data_files.fields:
+            continue
+        if matched := workload.similar_names(cheap_context(valid.scenario, index)):
+            yield f"{path}: {matches_note(matched)}"
+
+
+def _earlier_amounts(valid: Valid) -> Iterator[str]:
+    if warning := valid.expanded.earlier.warning():
+        yield warning
+
+
+def _high_loss(valid: Valid) -> Iterator[str]:
+    """Warn if ``network.loss`` is a number so high that it was probably meant as percent."""
+    loss_ppm = valid.scenario.network.loss
+    if loss_ppm <= MAX_USUAL_LOSS_PPM:
+        return
+    origin = valid.read.origin("network.loss")
+    if origin and origin.is_in_run_folder:  # A run saves a number, whatever its user wrote.
+        return
+    loss = valid.read.document["network"]["loss"]
+    if not isinstance(loss, str):
+        percent = f"{loss_ppm / 10_000:g}"
+        yield (
+            f'network.loss = {loss} loses {percent} % of the traffic; write "{loss}%" if you '
+            f'meant percent, or "{percent}%" to confirm it'
+        )
+
+
+def _estimated_idle_time(valid: Valid) -> Iterator[str]:
+    """Warn if unreliable links make the skipped idle time of a long run an estimate."""
+    scenario = valid.scenario
+    links: list[Network | Link] = [fault for fault in scenario.faults if isinstance(fault, Link)]
+    links.append(scenario.network)
+    is_unreliable = any(link.loss or link.duplicate or link.reorder for link in links)
+    if is_unreliable and scenario.skip_idle is not False and is_long(scenario):
+        yield (
+            "idle time on unreliable links is an estimate: no message is lost while it is skipped; "
+            "skip_idle = false simulates every message"
+        )
+
+
+def _missing_day(valid: Valid) -> Iterator[str]:
+    if valid.needs_day:
+        problem = f"{valid.needs_day} needs a business day, but none is opened"
+        yield Advisory(f'{problem}; add a workload of kind = "days"')
+
+
+def _prices(valid: Valid) -> Iterable[str]:
+    return price_warnings(valid.read.document, valid.expanded.data_files.fields, valid.read.origin)
+
+
+def _opening_holdings(valid: Valid) -> Iterator[str]:
+    # A user can't act on advice about a shipped genesis.
+    is_changed = any(path.startswith("genesis") for path in valid.read.overridden)
+    if is_changed or not valid.read.source.is_shipped:
+        yield from holding_warnings(valid.scenario)
+        yield from unknown_country_warnings(valid.scenario)
+        yield from idle_limit_warnings(valid.scenario)
+
+
+def _short_days(valid: Valid) -> Iterable[str]:
+    if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
+        return ()
+    read = valid.read
+    clock_paths = map(valid.expanded.short.written_path, valid.notation.times.times_of_day())
+    typed = (path for path in clock_paths if (read.origin(path) or read.source).is_by_user)
+    return older_schemas.short_days_warnings(typed)
+
+
+def _backlog(valid: Valid) -> Iterator[str]:
+    # A user can't act on advice about a shipped scenario's own schema, workloads and faults.
+    business = ("schema", "workload", "faults", FAULT)
+    is_changed = any(path.startswith(business) for path in valid.read.overridden)
+    if is_changed or not valid.read.source.is_shipped:
+        yield from backlog_warnings(valid.scenario)
+
+
+def _unless_stored(rule: WarningRule) -> WarningRule:
+    """Skip a rule for the scenario of a run folder, which no user typed."""
+    return lambda valid: () if valid.read.request.is_stored else rule(valid)
+
+
+WARNINGS: Final[tuple[WarningRule, ...]] = (
+    _loosely_matched_names,
+    _earlier_amounts,
+    _high_loss,
+    _estimated_idle_time,
+    lambda valid: valid.misleading_amounts,
+    _missing_day,
+    lambda valid: unused_order_warnings(valid.scenario),
+    _unless_stored(_prices),
+    _unless_stored(lambda valid: limit_warnings(valid.scenario)),
+    _unless_stored(lambda valid: load_limit_advice(valid.scenario)),
+    _unless_stored(_opening_holdings),
+    _unless_stored(_short_days),
+    lambda valid: valid.notation.warnings(),
+    lambda valid: code_warnings(valid.read.document),
+    lambda valid: valid.read.source.warnings,
+    lambda valid: override_warnings(valid.scenario, valid.read.source),
+    lambda valid: lock_warnings(valid.scenario),
+    lambda valid: rate_warnings(valid.scenario),
+    lambda valid: upgrade_warnings(valid.scenario),
+    lambda valid: market_warnings(valid.scenario),
+    lambda valid: placement_warnings(valid.scenario),
+    lambda valid: city_warnings(valid.scenario),
+    lambda valid: lengthening.dilution_warnings(valid.scenario, valid.read.by_hand),
+    _backlog,
+    lambda valid: collateral_warnings(valid.scenario),
+    lambda valid: permission_warnings(valid.scenario),
+    lambda valid: scripted_rate_warnings(valid.scenario),
+    lambda valid: replaced_key_warnings(valid.scenario),
+    lambda valid: rollover_warnings(valid.scenario, valid.expanded.programmes.auctions),
+    lambda valid: first_week_warnings(valid.scenario, valid.expanded.programmes.auctions),
+    lambda valid: behaviour_warnings(valid.scenario),
+    lambda valid: verb_warnings(valid.scenario),
+    lambda valid: closed_day_warnings(valid.scenario, timetable_of(valid.scenario, drawn=False)),
+    _unless_stored(lambda valid: few_leaders_advice(valid.scenario)),
+    _unless_stored(lambda valid: besu_cost_advice(valid.scenario)),
+    _unless_stored(lambda valid: resent_message_advice(valid.scenario)),
+)
+"""The rules, in the order in which their warnings are reported."""

@@ -1,0 +1,211 @@
+"""Rewrites amounts, quantities and prices, by the scenario's currencies, tokens and series.
+
+A face value in major units, like ``"1000.00 RTB-31"`` or ``"1000 PHP RTB-31"``, becomes minor units
+of the series, whose currency must match. A token's ``"1.63 USDC"`` also becomes minor units:
+``"163 USDC"``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from decimal import Decimal
+from functools import cached_property
+from typing import Any, Final
+
+from nodes.ledger.values.codes import E_CURRENCY
+from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.loading.user_notation.verb_amounts import plain_amount
+from scenarios.market.raw_genesis import RawGenesis
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import whole
+from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.raw import Raw, placed_steps
+from scenarios.tables.meanings import Meanings
+from scenarios.values.money import (
+    CURRENCIES,
+    Decimals,
+    as_loaded,
+    parse_amount,
+    parse_face,
+    show_amount,
+    with_point,
+)
+from scenarios.values.units import (
+    UnitError,
+    without_percent_sign,
+)
+from scenarios.verbs.spec import VerbError
+from scenarios.verbs.table import VERBS
+
+_NAMING_SERIES: Final = ("series", "issue", "amount", "quantity")
+"""The fields whose last word names the series to which a price beside or below them applies."""
+
+
+class AmountNotation:
+    """Rewrites the amounts of one document. The methods that rewrite raise ``UnitError``."""
+
+    def __init__(
+        self,
+        document: Raw,
+        series_places: Decimals,
+        imported_rows: tuple[str, ...],
+        typed_balances: int,
+    ) -> None:
+        """The paths of values from data files begin with one of ``imported_rows``. The balances of
+        a list of participants follow the ``typed_balances`` of ``genesis.balances``."""
+        self._typed_balances: Final = typed_balances
+        self.doubts: Final[dict[str, str]] = {}
+        """Path -> why the amount that was typed there misleads."""
+        self._imported_rows: Final = imported_rows
+        self._amounts: Final = amounts_of(document)
+        self._minor_codes: Final = minor_codes(document.get("genesis"))
+        self._document: Final = document
+        self._tokens: Final = token_decimals(document.get("genesis"))
+        self._places: Final = series_places
+        self._faces: Final[dict[tuple[str, str], tuple[str, str]]] = {}
+        """(series, stated currency) -> the path and text of the first face value with that pair."""
+        self._points: Final[dict[str, tuple[str, str, str]]] = {}
+        """Series -> the path, text and value of its first amount like "10.00 RTB-31"."""
+
+    def plain_money(self, typed: str, path: str) -> str:
+        """An amount of a currency, token or series, in the notation that ``parse_amount`` reads."""
+        value = typed if self._is_imported(path) else self._plain_amount(typed, path)
+        if (face := parse_face(value, self._tokens)) is not None:
+            amount, currency = face
+            self._faces.setdefault((amount.asset, currency), (path, value))
+            return show_amount(amount)
+        # ``from_minor`` has converted the amounts of series that are named like currencies.
+        if (series := with_point(value)) in self._places and series not in CURRENCIES:
+            major = self._amounts.amount(value)
+            if value == typed:
+                self._points.setdefault(major.asset, (path, value, show_amount(major)))
+            return show_amount(major)
+        return as_loaded(value, self._tokens)
+
+    def plain_quantity(self, typed: str, path: str) -> int:
+        """A quantity of the workload's commodity, like "400 oz", in minor units."""
+        quantity = parse_amount(self.plain_money(typed, path))
+        if quantity.asset != self._commodity_at(path):
+            raise UnitError('expected a quantity of the workload\'s series, like "400 oz"')
+        return quantity.minor
+
+    def plain_price(self, value: Any, path: str) -> Any:
+        """A price without its percent sign or, for a commodity, without its currency."""
+        if (price := without_percent_sign(value)) is not value:
+            if self._commodity_at(path):
+                raise UnitError("a commodity has no face value; expected the price of one unit")
+            return price
+        if isinstance(value, str) and self._commodity_at(path):
+            return self._unit_price(value)
+        return value
+
+    def rewrite_verbs(self) -> Iterator[ScenarioError]:
+        """Rewrite the amounts of verbs in place, and yield the errors."""
+        for path, step in placed_steps(self._document):
+            for key in _amount_keys(step):
+                try:
+                    step[key] = plain_amount(self._amounts, step[key], key)
+                except VerbError as error:
+                    yield ScenarioError(f"{path}.{key}", str(error))
+
+    def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
+        """Report the face values that are not in the currency of a known series."""
+        if not self._faces or not whole(scenario.genesis):
+            return
+        units = RawGenesis(self._document).series_units()
+        for (series, _), (path, text) in self._faces.items():
+            yield from unknown(path, "series", series, units)
+            try:
+                self._amounts.amount(text)
+            except UnitError as error:
+                yield ScenarioError(path, str(error))
+
+    def warnings(self) -> Iterator[str]:
+        """Describe the typed face values that earlier releases read in another unit."""
+        if Meanings.of(self._document).strict_units:  # release 0.4.0 could not load such a file
+            return
+        for series, (path, text, minor) in self._points.items():
+            if self._places[series] and not path.startswith(self._imported_rows):
+                yield (
+                    f'{path}: "{text}" is in major units, but releases up to 0.4.0 read minor '
+                    f'units; write "{minor}" to confirm it'
+                )
+
+    def _unit_price(self, text: str) -> Any:
+        """The number in a commodity's price like "4000 USD"; any other text stays as it is."""
+        words, home = self._amounts.plain(text).split(), RawGenesis(self._document).home
+        if len(words) != 2 or not re.fullmatch(r"[0-9]{1,20}(\.[0-9]{1,20})?", words[0]):
+            return text
+        if words[1] != home:
+            raise UnitError(f"expected the price of one unit in the home currency, {home}")
+        return Decimal(words[0])
+
+    def _commodity_at(self, path: str) -> str:
+        """The commodity that a table around the value at ``path`` names; empty if there is none."""
+        names = [path.rpartition(".")[2]]  # the keys of ``prices`` are series
+        table: Any = self._document
+        for key in re.findall(r"[^.\[\]]+", path):
+            if isinstance(table, list) and key.isdecimal():
+                table = table[int(key)]
+            elif isinstance(table, dict):
+                is_series = path.startswith("genesis.series[") or "instrument" in table
+                naming = ("id",) if is_series else _NAMING_SERIES
+                names += (str(table[field]) for field in naming if field in table)
+                table = table.get(key)
+        last_words = (name.rpartition(" ")[2] for name in names)
+        return next(filter(self._amounts.is_commodity, last_words), "")
+
+    def _is_imported(self, path: str) -> bool:
+        """Whether a data file's reader wrote the value at ``path``, and not the user."""
+        if path.startswith(self._imported_rows):
+            return True
+        balance = re.match(r"genesis\.balances\[(\d+)\]", path)
+        if balance is None or "genesis.parties[" not in self._imported_rows:
+            return False
+        return int(balance[1]) >= self._typed_balances
+
+    def _plain_amount(self, typed: str, path: str) -> str:
+        if self._amounts.lacks_commodity(typed) and not path.startswith(self._literal_bodies):
+            typed = f"{typed} {self._commodity_at(path)}".rstrip()
+        text = self._amounts.plain(typed)
+        if text == typed:
+            if doubt := self._amounts.doubt(text):
+                self.doubts[path] = f"in {quoted(text)}, {doubt}"
+        elif (asset := text.split()[-1]) in self._minor_codes:
+            raise UnitError(f'expected {asset} in whole minor units, like "150 {asset}"')
+        return text
+
+    @cached_property
+    def _literal_bodies(self) -> tuple[str, ...]:
+        """The paths of the bodies in which "50 oz" stays an asset called oz: the first rules ignore
+        that word, and a step may state a wrong one on purpose."""
+        is_ignored = has_first_rules(self._document.get("genesis"))
+        return tuple(
+            f"{path}.body"
+            for path, step in placed_steps(self._document)
+            if is_ignored or step.get("expect_code") == E_CURRENCY
+        )
+
+
+def amounts_of(document: Raw) -> TypedAmounts:
+    """The notation of amounts that follows from a document's currencies, tokens and series."""
+    genesis = RawGenesis(document)
+    tokens = token_decimals(document.get("genesis"))
+    return TypedAmounts(
+        genesis.currencies,
+        tokens,
+        genesis.series_units(),
+        comma_thousands=Meanings.of(document).comma_thousands,
+        precious=genesis.precious_series(),
+    )
+
+
+def _amount_keys(step: Raw) -> Iterator[str]:
+    """Yield the keys of a step that its verb reads as amounts."""
+    for name in filter(VERBS.__contains__, step):
+        for field in VERBS[name].amount_fields:
+            key = field.rstrip("_")
+            if isinstance(step.get(key), str):
+                yield key

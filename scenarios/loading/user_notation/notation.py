@@ -1,0 +1,128 @@
+"""Rewrites the values whose meaning depends on the rest of the scenario.
+
+``Notation`` hands each value to the notation of its unit: ``times``, ``amounts`` or
+``percentages``. A loaded scenario contains only the rewritten values, so no later stage knows these
+notations.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from typing import Any, Final
+
+from msgspec import inspect
+
+from nodes.ledger.transactions import BODIES
+from nodes.ledger.values.records import SHARE_LIMITS
+from scenarios.errors import ScenarioError, quoted
+from scenarios.loading.user_notation.amounts import AmountNotation, amounts_of
+from scenarios.loading.user_notation.percentages import PercentNotation
+from scenarios.loading.user_notation.times import TimeNotation
+from scenarios.syntax.minor_units import minor_codes
+from scenarios.syntax.raw import Raw, expectations, placed_steps, tables
+from scenarios.values.money import (
+    Decimals,
+)
+from scenarios.values.price_doubts import PRICE_FIELDS
+from scenarios.values.units import (
+    UnitError,
+    padded_clock,
+    parse_duration,
+)
+from scenarios.workload.bodies import convert_fields, unit_of
+
+_IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4", *SHARE_LIMITS)
+"""The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
+
+
+class Notation:
+    """Rewrites the values of one document, whose overrides and data files are already applied."""
+
+    def __init__(
+        self,
+        document: Raw,
+        series_places: Decimals,
+        imported: Collection[str],
+        typed_balances: int = 0,
+    ) -> None:
+        """``imported`` are the paths of the arrays that were read from data files. The balances of
+        a list of participants follow the ``typed_balances`` of ``genesis.balances``."""
+        imported_rows = tuple(f"{path}[" for path in imported)
+        self._document: Final = document
+        self.times: Final = TimeNotation(document)
+        self.amounts: Final = AmountNotation(document, series_places, imported_rows, typed_balances)
+        self._percentages: Final = PercentNotation(imported_rows)
+
+    def plain(self, unit: str, value: Any, path: str) -> Any:
+        """Rewrite ``value`` in the notation that ``UNITS[unit]`` parses. Raises ``UnitError``."""
+        if unit == "time":
+            return self.times.plain(value, path)
+        if unit == "percent":
+            return self._percentages.plain(value, path)
+        if unit == "price":
+            return self.amounts.plain_price(value, path)
+        if unit == "quantity" and isinstance(value, str):
+            return self.amounts.plain_quantity(value, path)
+        if unit == "money" and isinstance(value, str):
+            return self.amounts.plain_money(value, path)
+        return value
+
+    def rewrite_bodies(self) -> list[ScenarioError]:
+        """Rewrite the bodies of script steps, which have the ledger's types, in place."""
+        errors: list[ScenarioError] = []
+
+        def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
+            is_percent = name in _IN_PERCENT and step["tx"] != "FX_FIX"
+            unit = "percent" if is_percent else unit_of(type_, name)
+            if name.removesuffix("_e4") in PRICE_FIELDS.get(step["tx"], ()):
+                unit = "price"
+            try:
+                return self.plain(unit, value, path)
+            except UnitError as error:
+                errors.append(ScenarioError(path, f"{error}, got {quoted(value)}"))
+                return "0s" if unit == "time" else "1 PKR"  # avoids a second error
+
+        for path, step in placed_steps(self._document):
+            if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
+                step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
+        return errors
+
+    def warnings(self) -> Iterator[str]:
+        """Describe the numbers of a valid scenario that were probably meant in another unit."""
+        yield from self._percentages.warnings()
+        yield from self.amounts.warnings()
+
+
+def rewrite_early(document: Raw) -> None:
+    """Rewrite, in place, the typed values that are read before ``Notation`` or without it. A
+    denomination gives its series a currency, and a file of bids is compared with the target."""
+    genesis = document.get("genesis")
+    fields = [(step.get("body"), "denomination") for _, step in placed_steps(document)]
+    fields += [(series, "denomination") for series in tables(genesis, "series")]
+    fields += [(metric, "value") for metric in expectations(document, "metric")]
+    for workload in tables(document, "workload"):
+        fields.append((workload, "target"))
+        for row in tables(workload, "rows"):
+            for key in ("time", "deadline"):
+                if isinstance(row.get(key), str | datetime.time):
+                    row[key] = padded_clock(str(row[key]))
+    amounts = amounts_of(document)
+    for table, key in fields:
+        text = table.get(key) if isinstance(table, dict) else None
+        if table is None or not isinstance(text, str) or _is_duration(text):
+            continue
+        with suppress(UnitError):  # the conversion of the whole document reports it
+            text = amounts.plain(text)
+            if text.rpartition(" ")[2] not in minor_codes(genesis):
+                table[key] = text
+
+
+def _is_duration(text: str) -> bool:
+    """Whether a metric's bound is a duration, although the s of "2s" may be a currency's sign."""
+    try:
+        parse_duration(text)
+    except UnitError:
+        return False
+    return True

@@ -1,0 +1,100 @@
+"""Writes a loaded scenario as TOML that loads as an equal scenario."""
+
+from __future__ import annotations
+
+from itertools import cycle
+from typing import Any
+
+import msgspec
+
+from nodes.ledger.transactions import BODIES
+from scenarios.loading.user_notation.amounts import amounts_of
+from scenarios.market.genesis import USUAL_START, decimals_of, has_assets, rules_version
+from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.schema import Calendar, Scenario
+from scenarios.syntax.minor_units import minor_codes, to_minor
+from scenarios.syntax.raw import Raw, placed_steps, tables
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
+from scenarios.syntax.toml_writer import Rows, to_document, to_toml
+from scenarios.values.money import Decimals, as_written
+from scenarios.values.units import show_duration
+from scenarios.workload.bodies import convert_amounts
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.days import Days
+from scenarios.workload.market import Market
+from scenarios.workload.requests import Requests
+from scenarios.workload.script import Script
+
+
+def resolved_toml(scenario: Scenario) -> str:
+    """TOML with every default written out; it loads as an equal scenario."""
+    document = written(scenario)
+    to_minor(document, minor_codes(document.get("genesis")))
+    return to_toml(document)
+
+
+def brief_toml(scenario: Scenario) -> str:
+    """TOML without defaults, except the format, seed and rules version, which later releases must
+    not choose. It loads as an equal scenario that states its rules version."""
+    document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
+    genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
+    document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
+    rotation = cycle(scenario.cities or [DEFAULT_NODE_CITY])
+    for table, validator in zip(document["validators"], scenario.validators, strict=True):
+        if scenario.meanings.stated_cities and not scenario.cities:
+            break  # ``written`` has kept exactly the stated cities.
+        table["city"] = validator.city
+        if validator.city == next(rotation):
+            del table["city"]
+    if all(table == {"id": f"v{index}"} for index, table in enumerate(document["validators"])):
+        document["validators"] = len(scenario.validators)
+    elif not has_assets(scenario):
+        document["validators"] = tuple(document["validators"])  # on one line
+    if scenario.meanings.real_clock:  # its defaults are not those of the structs
+        document.setdefault("calendar", {})["day"] = show_duration(scenario.calendar.day)
+        for table, workload in zip(document.get("workload", ()), scenario.workload, strict=True):
+            if isinstance(workload, Days | Coupons | Commodity | Market):
+                table["start"] = show_duration(workload.start)
+    elif not has_assets(scenario) and scenario.calendar == Calendar(start=USUAL_START):
+        del document["calendar"]
+    if scenario.workload and all(isinstance(workload, Requests) for workload in scenario.workload):
+        document["genesis"]["include"] = genesis.include  # its default depends on the workloads
+    to_minor(document, minor_codes(document["genesis"]))
+    return to_toml(document)
+
+
+def written(scenario: Scenario, *, brief: bool = False) -> Raw:
+    """Convert a loaded scenario back to a TOML document, with token amounts in major units. If its
+    schema requires that, so are the amounts of series."""
+    decimals = decimals_of(scenario)
+    amounts = None
+    if scenario.meanings.explicit_amounts:
+        scripts = [to_document(it) for it in scenario.workload if isinstance(it, Script)]
+        amounts = amounts_of({"genesis": to_document(scenario.genesis), "workload": scripts})
+
+    def in_major_units(text: str, tokens: Decimals = decimals) -> str:
+        return as_written(amounts.explicit(text) if amounts else text, tokens)
+
+    money = in_major_units if decimals or amounts else None
+    document: Raw = to_document(scenario, brief=brief, money=money)
+    if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
+        document["workload"] = [to_document(it, money=money) for it in scenario.workload]
+    if scenario.meanings.stated_cities:  # A default city must not become a stated one.
+        nodes = (*document["validators"], *document.get("observers", ()))
+        for table, node in zip(nodes, (*scenario.validators, *scenario.observers), strict=True):
+            table["city"] = node.city
+            if node.city is DEFAULT_NODE_CITY:
+                del table["city"]
+    if scenario.meanings.holder_accounts:  # A generated party must not gain an account.
+        without_account = holders_without_account(merged(scenario))
+        for party in tables(document, "genesis", "parties"):
+            if party["id"] in without_account:
+                party["balance"] = "none"
+    if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
+        steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
+        document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
+    for _, step in placed_steps(document) if money else ():
+        if "body" in step and step["tx"] in BODIES:
+            step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
+    return document
