@@ -84,7 +84,7 @@ else:
         "Run": "chainsim.api.run_outcome",
         "Seats": "chainsim.api.seats",
         "StressTest": "chainsim.api.stress",
-        "Node": "chainsim.protocols.external.node",
+        "Node": "chainsim.users_protocols.external.node",
         "AsyncParty": "chainsim.api.party",
         "Party": "chainsim.api.party",
         "Table": "chainsim.api.table",

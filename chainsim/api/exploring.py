@@ -24,12 +24,12 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
-from chainsim.protocols.external.protocol_code import UNKNOWN
 from chainsim.runs.baseline import SHARED
 from chainsim.runs.folder_writing.new_folder import require_room
 from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from chainsim.support.text.quantities import plural
+from chainsim.users_protocols.external.protocol_code import UNKNOWN
 from scenarios.schema import Scenario, is_long
 from scenarios.user_code.users_code import users_code
 

@@ -22,8 +22,6 @@ from chainsim.explore.sweep.recorded_failures import rebuilt, run_again
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.protocols.external import hash_seed
-from chainsim.protocols.external.commands import flag
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import regressions
@@ -35,6 +33,8 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import writing
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.stopping import Abandoned, checkpoint, grace
+from chainsim.users_protocols.external import hash_seed
+from chainsim.users_protocols.external.commands import flag
 from consensus.protocol import is_external
 from scenarios.loader import brief_toml, resolved_toml
 from scenarios.schema import Scenario

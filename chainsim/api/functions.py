@@ -29,7 +29,6 @@ from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides, plain
 from chainsim.explore.sweep.executors import require_importable
-from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns
@@ -39,6 +38,7 @@ from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import explains_mistakes
+from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.support import shell

@@ -11,12 +11,12 @@ from typing import Final, TypeAlias
 import msgspec
 
 from chainsim.api.values import plain
-from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs.assembly.vote_times import timeout_warning
 from chainsim.runs.long_runs.idle_cost import long_run_warning
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external import commands
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report

@@ -19,11 +19,11 @@ from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
 from chainsim.api.seats import Seats
 from chainsim.api.values import Settings, as_text, overrides
-from chainsim.protocols.external import commands
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
 from chainsim.support.advisories import warn
 from chainsim.support.text.hints import explains_mistakes
+from chainsim.users_protocols.external import commands
 from scenarios.schema import Scenario
 
 

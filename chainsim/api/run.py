@@ -24,12 +24,12 @@ from chainsim.api.arguments import (
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
 from chainsim.api.values import Settings, as_text, overrides
-from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import explains_mistakes
 from chainsim.trace.recorder import Level
+from chainsim.users_protocols.external import commands
 from consensus.protocol import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary

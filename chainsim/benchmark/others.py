@@ -25,9 +25,9 @@ from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.runner import sweep
-from chainsim.protocols.external import commands
 from chainsim.support import wall_clock
 from chainsim.support.system import IS_WINDOWS
+from chainsim.users_protocols.external import commands
 from scenarios import loader
 from scenarios.support import shell
 

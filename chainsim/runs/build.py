@@ -305,7 +305,7 @@ class Simulation(Setup):
             warning = self.session.check_determinism(has_failed=has_failed, must_return=is_violated)
             result = replace(result, nondeterminism=warning)
             if is_violated and self.session.seems_diskless:
-                from chainsim.protocols.external.session import SEEMS_DISKLESS
+                from chainsim.users_protocols.external.session import SEEMS_DISKLESS
 
                 result = replace(result, warnings=(*result.warnings, SEEMS_DISKLESS))
         return result

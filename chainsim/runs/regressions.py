@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
-from chainsim.protocols.external import hash_seed
 from chainsim.support.output_files import write_file
+from chainsim.users_protocols.external import hash_seed
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 

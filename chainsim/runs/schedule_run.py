@@ -8,11 +8,6 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Text
 from chainsim.checks.context import NodeStatus, RunEnd
-from chainsim.protocols.external.session import SEEMS_DISKLESS
-from chainsim.protocols.protocol_run.account import Teller
-from chainsim.protocols.protocol_run.notation import Notation
-from chainsim.protocols.protocol_run.run import run_steps
-from chainsim.protocols.protocol_run.tracing import trace
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.run_history import History
@@ -26,6 +21,11 @@ from chainsim.results.wording.schedule_notes import warning, with_blocks
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external.session import SEEMS_DISKLESS
+from chainsim.users_protocols.protocol_run.account import Teller
+from chainsim.users_protocols.protocol_run.notation import Notation
+from chainsim.users_protocols.protocol_run.run import run_steps
+from chainsim.users_protocols.protocol_run.tracing import trace
 from scenarios.schema import Scenario, declared
 
 

@@ -228,7 +228,7 @@ class Cluster(MessageRules):
         ``committed``), the proposal's ``digest``, and the senders of matching ``prepares`` and
         ``commits``. A new view resets them.
         """
-        from chainsim.protocols.external.replica import ExternalReplica
+        from chainsim.users_protocols.external.replica import ExternalReplica
 
         self._boot()
         validator = self._validator(node)

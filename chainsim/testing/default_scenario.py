@@ -8,12 +8,12 @@ from typing import Final, SupportsIndex
 
 from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, importable_name, overrides
-from chainsim.protocols.external import commands
-from chainsim.protocols.external.node import Node
 from chainsim.support.advisories import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hooks
+from chainsim.users_protocols.external import commands
+from chainsim.users_protocols.external.node import Node
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.files.summary import FileSummary

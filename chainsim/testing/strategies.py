@@ -28,7 +28,6 @@ from chainsim.explore.generate.faults.byzantine import draw_hostile
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
-from chainsim.protocols.external.commands import resolved_name
 from chainsim.testing.arguments.transactions import ASSET, Order
 from chainsim.testing.default_scenario import ProtocolFactory, protocol_name
 from chainsim.testing.random_scenarios.generator import (
@@ -37,6 +36,7 @@ from chainsim.testing.random_scenarios.generator import (
     validated,
     with_transport,
 )
+from chainsim.users_protocols.external.commands import resolved_name
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import max_faulty
 from nodes.ledger.transactions import Money, Transaction, Transfer

@@ -2,8 +2,8 @@
 
 The name is ``exec:COMMAND`` until the command has answered the ``hello`` handshake. The answer then
 becomes part of the name, as in ``exec+crash+ordered+5000000us:COMMAND``, so a reader of a stored
-scenario or run gets the declaration without starting anything. ``chainsim/protocols/external``
-runs the process.
+scenario or run gets the declaration without starting anything.
+``chainsim/users_protocols/external`` runs the process.
 """
 
 from __future__ import annotations

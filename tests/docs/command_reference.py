@@ -5,11 +5,11 @@ from __future__ import annotations
 from chainsim.api import variation_export, varying
 from chainsim.cli.write_and_run import variation_table
 from chainsim.explore.sweep import strategies
-from chainsim.protocols.timeline.steps import ALTERED, UNSENT
-from chainsim.protocols.timeline.view import View
 from chainsim.results.values.steady_load import Bottleneck
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.outages import ranges
+from chainsim.users_protocols.timeline.steps import ALTERED, UNSENT
+from chainsim.users_protocols.timeline.view import View
 from scenarios.tables.metrics import METRICS
 from tests.docs.fields import output_section
 from tests.docs.listed_terms import constants, key_table, term_table

@@ -14,9 +14,9 @@ from chainsim.benchmark.measure import BenchRow
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.cli.write_and_run.list import _grouped
-from chainsim.protocols.external import wire
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode
+from chainsim.users_protocols.external import wire
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord

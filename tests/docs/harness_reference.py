@@ -9,11 +9,11 @@ from functools import cached_property
 
 from chainsim import Node, testing
 from chainsim.checks import CHECKS
-from chainsim.protocols.protocol_run import run
 from chainsim.testing import control
 from chainsim.testing.false_passes.unused_hooks import HOOKS
 from chainsim.testing.operations.queries import Readings
 from chainsim.testing.parties.party import SimulatedParty
+from chainsim.users_protocols.protocol_run import run
 from consensus.declaration import Declaration
 from consensus.pbft.replica import Replica
 from consensus.protocol import ConsensusProtocol

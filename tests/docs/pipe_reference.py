@@ -6,7 +6,7 @@ from typing import get_args
 
 from msgspec import structs
 
-from chainsim.protocols.external import wire
+from chainsim.users_protocols.external import wire
 from scenarios.syntax.descriptions import as_text
 from tests.docs.fields import meaning, table
 

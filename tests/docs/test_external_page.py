@@ -10,7 +10,7 @@ from typing import get_args
 import msgspec
 import pytest
 
-from chainsim.protocols.external import wire
+from chainsim.users_protocols.external import wire
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGE = (DOCS / "reference/pipe-protocol.md").read_text(encoding="utf-8")

@@ -11,11 +11,11 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.protocols.external import commands, setting
 from chainsim.runs.build import build
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
+from chainsim.users_protocols.external import commands, setting
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import Tolerance, max_byzantine, quorum_size
 from scenarios.loader import load

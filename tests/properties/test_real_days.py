@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 from scenarios.faults.process import Crash
 from tests.cases import sized
 from tests.properties.figure_relations import FIGURE_RELATIONS

@@ -44,7 +44,7 @@ def names() -> Iterator[str]:
         "summary", importlib.import_module("chainsim.results.summary").RunSummary, ()
     )
     yield from _fields("scenario", importlib.import_module("scenarios.schema").Scenario, ())
-    wire = importlib.import_module("chainsim.protocols.external.wire")
+    wire = importlib.import_module("chainsim.users_protocols.external.wire")
     for line in (wire.AnyEvent, wire.Greeting, wire.Effect):
         yield from _fields("json-lines", line, ())
     for module in MODULES:

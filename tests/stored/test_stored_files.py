@@ -118,7 +118,7 @@ def released_examples(monkeypatch) -> None:
 
     monkeypatch.setattr(Path, "read_bytes", as_released)
     # Otherwise this process would take the two versions for an edit since the import.
-    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.users_protocols.external.protocol_code._seen", {})
 
 
 @pytest.mark.slow

@@ -21,7 +21,7 @@ from chainsim.examples import tendermint
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
-from chainsim.protocols.external import setting
+from chainsim.users_protocols.external import setting
 from scenarios.loader import load
 from tests.etcd import TARGET, adapter
 from tests.mutants import published, published_held_out

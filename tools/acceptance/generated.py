@@ -27,13 +27,13 @@ from pathlib import Path
 from typing import Any
 
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
-from chainsim.protocols.external import commands
 from chainsim.testing.random_scenarios.generator import (
     LONG_FAULT_US,
     ends_without_quorum,
     generate,
     is_overloaded,
 )
+from chainsim.users_protocols.external import commands
 from consensus.declaring.external import command_of
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml

@@ -22,11 +22,11 @@ from chainsim.explore.mutants import Mutant
 from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.stopping import terminable
 from chainsim.support.text.json_input import decode_json
+from chainsim.users_protocols.external.commands import require_internal
 from tools.campaigns.campaign import (
     NAME,
     Base,

@@ -43,7 +43,7 @@ def allow_local_imports() -> None:
 
 def note_loaded(scenario: Scenario) -> None:
     """Remember the user's code in a scenario, to which ``error_message`` attributes exceptions."""
-    from chainsim.protocols.external import hash_seed
+    from chainsim.users_protocols.external import hash_seed
     from scenarios.user_code.users_code import users_code
 
     LOADED.set(users_code(scenario))
@@ -52,8 +52,8 @@ def note_loaded(scenario: Scenario) -> None:
 
 def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
-    from chainsim.protocols.external import ChildFailure
     from chainsim.runs.users_code.users_errors import origin_of
+    from chainsim.users_protocols.external import ChildFailure
     from consensus.declaring.external import command_of
     from consensus.errors import IncomparableClaims, ReturnedValue
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from chainsim.cli.common import options, output
-from chainsim.protocols.external.commands import flag
 from chainsim.support.exit_codes import ExitCode
+from chainsim.users_protocols.external.commands import flag
 from scenarios.support import shell
 
 if TYPE_CHECKING:

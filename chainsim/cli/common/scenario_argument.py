@@ -140,7 +140,7 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
     """Starts the command again under a scenario's hash seed, which Python reads only at its start.
     If that is impossible, or the user's own seed is to stay, it only warns."""
-    from chainsim.protocols.external import hash_seed
+    from chainsim.users_protocols.external import hash_seed
 
     seed = hash_seed.recorded_in(file)
     if seed in (None, hash_seed.fixed()):

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import load
-from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.users_protocols.external.commands import require_internal
 from consensus.protocol import PROTOCOLS
 from scenarios.support import shell
 

@@ -12,8 +12,8 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import load
-from chainsim.protocols.external.commands import flag
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.users_protocols.external.commands import flag
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 

@@ -9,9 +9,9 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import reading_recorded
-from chainsim.protocols.external.commands import require_internal
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.users_protocols.external.commands import require_internal
 from scenarios.support import shell
 
 if TYPE_CHECKING:

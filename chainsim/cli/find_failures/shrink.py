@@ -11,10 +11,10 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import as_argument, load_run_or_file
-from chainsim.protocols.external.commands import flag
 from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
+from chainsim.users_protocols.external.commands import flag
 from scenarios.support import shell
 
 if TYPE_CHECKING:

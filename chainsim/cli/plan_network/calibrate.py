@@ -11,8 +11,8 @@ from click.exceptions import Exit
 from chainsim.cli.common import options, output
 from chainsim.cli.common.options import refusing
 from chainsim.cli.common.scenario_argument import complete, load
-from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.users_protocols.external.commands import require_internal
 
 TABLES = """\
 [cpu]

@@ -9,9 +9,9 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.options import FOLDER, refusing
 from chainsim.cli.common.scenario_argument import complete, load
-from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.columns import aligned
+from chainsim.users_protocols.external.commands import require_internal
 from scenarios.support import shell
 
 

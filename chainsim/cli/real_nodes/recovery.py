@@ -12,9 +12,9 @@ from chainsim.processes.deployed.folder import address
 from chainsim.processes.recovery import definition, move
 from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
 from chainsim.processes.recovery.rehearsal import rehearse
-from chainsim.protocols.external.commands import require_internal
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external.commands import require_internal
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import RULES_VERSION
 from nodes.ledger.succession import first_state

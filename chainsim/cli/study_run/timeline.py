@@ -13,10 +13,6 @@ from chainsim.chain.browse.wording import entry_table
 from chainsim.checks.base import seconds
 from chainsim.cli.common import output, own_protocol
 from chainsim.cli.common.scenario_argument import load_recorded
-from chainsim.protocols.external import ChildFailure
-from chainsim.protocols.timeline import selection, stored, view
-from chainsim.protocols.timeline.collector import Collector
-from chainsim.protocols.timeline.steps import Timeline, TimelineStep
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.terminal.account import account_lines
 from chainsim.results.storage import run_folder
@@ -26,6 +22,10 @@ from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import parse_time
+from chainsim.users_protocols.external import ChildFailure
+from chainsim.users_protocols.timeline import selection, stored, view
+from chainsim.users_protocols.timeline.collector import Collector
+from chainsim.users_protocols.timeline.steps import Timeline, TimelineStep
 from scenarios.plan.node_names import NodeNames
 from scenarios.values.units import UnitError
 

@@ -15,9 +15,9 @@ from chainsim.cli.common import dashboard, options, output
 from chainsim.cli.common.run_output import show
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.cli.write_and_run.run_request import Request
-from chainsim.protocols.external.commands import require_internal
 from chainsim.runs.folder_writing.new_folder import removed_if_cut
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external.commands import require_internal
 
 if TYPE_CHECKING:
     from chainsim.results.figures.run_result import RunResult

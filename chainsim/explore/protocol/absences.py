@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.protocol.rounds import mask_of
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 
 
 class Absences:

@@ -26,9 +26,9 @@ from chainsim.explore.protocol.liar import Liar
 from chainsim.explore.protocol.machines import FaultyMachines
 from chainsim.explore.protocol.moves import PERCENT, Moves
 from chainsim.explore.protocol.rounds import Fate, Rounds, mask_of
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 from scenarios.support.rng import Stream
 
 EVENTS: Final = 25

@@ -17,11 +17,11 @@ from typing import Final
 
 from chainsim.explore.protocol.moves import PERCENT, Moves
 from chainsim.explore.protocol.rounds import EVERYONE, mask_of
-from chainsim.protocols.external.port import INDEX_FIELDS, TERM_FIELDS
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.lies import NEW_TOKEN, ON_LISTS, Change, Lies, Reading
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.external.port import INDEX_FIELDS, TERM_FIELDS
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.lies import NEW_TOKEN, ON_LISTS, Change, Lies, Reading
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import containers
 from scenarios.support.rng import Stream

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.protocol.moves import PERCENT, Moves
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.network import Network
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.network import Network
+from chainsim.users_protocols.protocol_run.process import Process
 from scenarios.support.rng import Stream
 
 MAX_BOOTS: Final = 4

@@ -15,9 +15,9 @@ from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.directed.run import DirectedRun, learn_normal_case
 from chainsim.explore.protocol.moves import TWINS, allowed_moves, draw_moves
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.replay import Recovery
-from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.replay import Recovery
+from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
 from scenarios.market.committee import keyless_committee

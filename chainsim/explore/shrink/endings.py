@@ -12,10 +12,10 @@ from typing import Final
 
 from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import steps_of
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.network import Network
-from chainsim.protocols.protocol_run.replay import Replay, scenario_of
-from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, run_steps
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.network import Network
+from chainsim.users_protocols.protocol_run.replay import Replay, scenario_of
+from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, run_steps
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.schedule_spec import Deliver, Step

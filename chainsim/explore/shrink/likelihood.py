@@ -17,13 +17,13 @@ import msgspec
 from chainsim.explore.shrink.redraw import Beginning
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, outcome_of_steps, run_scenario
-from chainsim.protocols.protocol_run.run import run_steps
-from chainsim.protocols.protocol_run.tracing import trace
 from chainsim.runs.build import Simulation
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Signed, Violation
+from chainsim.users_protocols.protocol_run.run import run_steps
+from chainsim.users_protocols.protocol_run.tracing import trace
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import capped
 

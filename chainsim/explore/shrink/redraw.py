@@ -10,10 +10,10 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.protocol.adversary import Adversary
 from chainsim.explore.protocol.moves import allowed_moves, draw_moves
 from chainsim.explore.shrink.steps import steps_of
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.replay import Names, Replay, scenario_of
-from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, Finished, run_steps
-from chainsim.protocols.protocol_run.turns import turns_of
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.replay import Names, Replay, scenario_of
+from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, Finished, run_steps
+from chainsim.users_protocols.protocol_run.turns import turns_of
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.schedule_spec import Deliver, Step

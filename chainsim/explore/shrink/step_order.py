@@ -11,8 +11,8 @@ from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise
 from typing import Final
 
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
 from scenarios.tables.schedule_spec import Deliver, Lie
 
 

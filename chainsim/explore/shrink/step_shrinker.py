@@ -18,9 +18,9 @@ from chainsim.explore.shrink.endings import healthy_endings
 from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import PASSES, steps_of, with_steps, without_times
 from chainsim.explore.sweep.outcome import Found, outcome_of_steps
-from chainsim.protocols.protocol_run.replay import scenario_of
-from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.support.stopping import Abandoned, checkpoint
+from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loading.cross_field_rules.schedule import schedule_problems
 from scenarios.schema import Scenario
 from scenarios.tables.schedule_spec import Deliver

@@ -23,12 +23,12 @@ from chainsim.explore.sweep.outcome import Outcome, in_sweep
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.recorded_failures import rejudged
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
-from chainsim.protocols.external import commands
-from chainsim.protocols.external.session import DETERMINISM_GAPS
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.stopping import Abandoned, abandonable, time_limit
+from chainsim.users_protocols.external import commands
+from chainsim.users_protocols.external.session import DETERMINISM_GAPS
 from scenarios.schema import Scenario
 
 CHUNK: Final = 16

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from chainsim.explore.sweep.cluster_process import in_new_process, in_process_for
-from chainsim.protocols.external.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.stopping import Abandoned, cancellable
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
 from consensus.errors import ConfigurationError
 
 PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")

@@ -21,9 +21,9 @@ from chainsim.explore.sweep.pools import (
     executor_for,
     workers_if_possible,
 )
-from chainsim.protocols.external import hash_seed
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.cores import available_cores
+from chainsim.users_protocols.external import hash_seed
 from consensus.declaring.external import command_of
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, code_in

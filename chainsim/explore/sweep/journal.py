@@ -22,9 +22,9 @@ from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.recorded_failures import saved_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.protocols.external import hash_seed
-from chainsim.protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external import hash_seed
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, is_long
 from scenarios.user_code.users_code import users_code

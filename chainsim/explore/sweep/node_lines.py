@@ -20,8 +20,8 @@ from inspect import getattr_static, getmodule
 from typing import Any, Final
 
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
-from chainsim.protocols.external.imports import EXAMPLES
-from chainsim.protocols.external.protocol_code import files_of_class
+from chainsim.users_protocols.external.imports import EXAMPLES
+from chainsim.users_protocols.external.protocol_code import files_of_class
 from consensus.declaring.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol
 

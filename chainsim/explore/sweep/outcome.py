@@ -23,10 +23,6 @@ from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.protocols.external import ChildFailure
-from chainsim.protocols.external.session import Session
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import is_named, is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
@@ -39,6 +35,10 @@ from chainsim.simulation.status import Progress, messages
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external import ChildFailure
+from chainsim.users_protocols.external.session import Session
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.errors import ReturnedValue
 from consensus.protocol import declaration_of
 from scenarios.loader import resolved_toml

@@ -14,13 +14,13 @@ from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
 
-from chainsim.protocols.external.commands import allowed, call_allowing
 from chainsim.support import standard_streams, wall_clock
 from chainsim.support.guard import outgoing
 from chainsim.support.stopping import Abandoned, left_s, signals_postponed
 from chainsim.support.system import own_python
 from chainsim.support.system.children import MAX_WORKERS
 from chainsim.support.system.signals import sigint_blocked
+from chainsim.users_protocols.external.commands import allowed, call_allowing
 
 FORECAST_S: Final = 2.0
 """The time from which a forecast counts, since the first seeds are slow."""

@@ -20,10 +20,10 @@ from chainsim.explore.sweep.outcome import (
     outcome_of_steps,
 )
 from chainsim.explore.sweep.reach import Reach, reach_of
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.replay import scenario_of
-from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.support.stopping import checkpoint
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.external import Packet, command_of
 from consensus.protocol import is_external
 from scenarios.loader import resolved_toml

@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.explore.protocol.schedules import Undirected
 from chainsim.explore.sweep.node_lines import NodeLines
-from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.kernel import Kernel
 
 _Key = TypeVar("_Key", int, Undirected)
 

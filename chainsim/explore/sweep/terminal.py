@@ -30,10 +30,10 @@ from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.runner import LATE_LISTED
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.report.terminal.layout import grid
 from chainsim.report.terminal.stall import observations
 from chainsim.support.text.quantities import plural
+from chainsim.users_protocols.external.session import SEEMS_DISKLESS
 from consensus.claims import RULES
 from scenarios.support import shell
 from scenarios.support.short_lists import listed

@@ -24,8 +24,6 @@ from bokeh.resources import Resources
 from markupsafe import Markup
 
 from chainsim import __version__
-from chainsim.protocols.external import hash_seed
-from chainsim.protocols.external.commands import flag
 from chainsim.report.comparison import differences
 from chainsim.report.comparison.differences import Comparison
 from chainsim.report.drawing.curve import curve_figure
@@ -57,6 +55,8 @@ from chainsim.support.text.foreign import harmless_json
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import grouped, seconds
+from chainsim.users_protocols.external import hash_seed
+from chainsim.users_protocols.external.commands import flag
 from scenarios import loader
 
 COMPONENTS: Final = ("bokeh", "bokeh-gl")

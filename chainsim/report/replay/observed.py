@@ -17,7 +17,6 @@ from typing import Final
 import msgspec
 
 from chainsim.chain.database import Unreadable, opened
-from chainsim.protocols.external.commands import flag, may_run
 from chainsim.report.replay.messages import MessageLog
 from chainsim.report.replay.recording import Recording, recording_of
 from chainsim.report.replay.timeline import Timeline
@@ -44,6 +43,7 @@ from chainsim.trace.records import (
     Skipped,
     Worked,
 )
+from chainsim.users_protocols.external.commands import flag, may_run
 from consensus.declaration import Declaration
 from consensus.protocol import is_withheld, known
 from consensus.support.lazy import lazy

@@ -6,8 +6,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from chainsim.protocols.external.node_class import allows_skipping
 from chainsim.simulation.settings import WorldSettings
+from chainsim.users_protocols.external.node_class import allows_skipping
 from consensus.crypto import Verifier
 from consensus.protocol import Parameters, declaration_of
 from nodes.chain_spec import ChainSpec, Clients

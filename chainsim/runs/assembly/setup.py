@@ -92,8 +92,8 @@ class Setup:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
         session = None
         if is_external(spec.protocol):
-            from chainsim.protocols.external.replica import ExternalReplica
-            from chainsim.protocols.external.session import Session
+            from chainsim.users_protocols.external.replica import ExternalReplica
+            from chainsim.users_protocols.external.session import Session
 
             session = Session(spec.protocol, scenario.seed, self._note)
             spec = replace(spec, replica=partial(ExternalReplica, session))

@@ -7,8 +7,8 @@ from collections.abc import Iterable
 import msgspec
 
 from chainsim.checks.base import CheckResult
-from chainsim.protocols.timeline.steps import claimed_value
 from chainsim.results.values.summary import CheckLine, ClaimLine, FindingLine, FirstViolation
+from chainsim.users_protocols.timeline.steps import claimed_value
 
 
 def check_line(check: CheckResult) -> CheckLine:

@@ -11,8 +11,6 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim import __version__
-from chainsim.protocols.external import hash_seed
-from chainsim.protocols.timeline.collector import Collector
 from chainsim.results.figures.highlights.collect import highlights_of
 from chainsim.results.figures.highlights.fault_lines import fault_lines
 from chainsim.results.figures.money.market import settlement
@@ -40,6 +38,8 @@ from chainsim.support.output_files import write_file
 from chainsim.support.stopping import raise_if_terminated
 from chainsim.trace.recorder import Level, Recorder
 from chainsim.trace.unsafe_quorum import unsafe_quorum
+from chainsim.users_protocols.external import hash_seed
+from chainsim.users_protocols.timeline.collector import Collector
 from consensus.declaring.external import command_of
 from scenarios.loader import resolved_toml
 from scenarios.market.committee import listed_leaders

@@ -69,7 +69,7 @@ def long_test_warning(scenario: Scenario, total_us: int) -> str:
 
 def skipping_obstacle(scenario: Scenario) -> str:
     """The reason why a scenario skips no idle time, with the remedy; empty if there is none."""
-    from chainsim.protocols.external.node_class import allows_skipping
+    from chainsim.users_protocols.external.node_class import allows_skipping
 
     protocol = scenario.consensus.protocol
     if command_of(protocol) is not None:

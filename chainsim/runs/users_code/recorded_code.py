@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
-from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from consensus.declaring.external import command_of
 from consensus.errors import ConfigurationError
 from scenarios.schema import Scenario

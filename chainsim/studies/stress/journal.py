@@ -12,12 +12,12 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
-from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.support.exit_codes import writing
 from chainsim.support.text.quantities import plural
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from scenarios.loader import resolved_toml
 from scenarios.user_code.users_code import code_in, users_code
 from scenarios.workload.coupons import Coupons

@@ -6,14 +6,14 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
-from chainsim.protocols.external import hash_seed
-from chainsim.protocols.external.child import ChildFailure
-from chainsim.protocols.external.commands import flag
 from chainsim.results.storage import run_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.output_files import write_file
 from chainsim.support.text.quantities import seconds
+from chainsim.users_protocols.external import hash_seed
+from chainsim.users_protocols.external.child import ChildFailure
+from chainsim.users_protocols.external.commands import flag
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.support import shell

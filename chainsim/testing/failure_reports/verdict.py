@@ -86,7 +86,7 @@ def standing(world: World) -> str:
 
 
 def _standing(world: World) -> Iterator[str]:
-    from chainsim.protocols.external.replica import ExternalReplica
+    from chainsim.users_protocols.external.replica import ExternalReplica
 
     for host in world.validators:
         if host.node is None:

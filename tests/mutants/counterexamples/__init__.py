@@ -17,7 +17,7 @@ from chainsim.checks import SPECIFICATION
 from chainsim.examples import tendermint
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import BROKEN, Found, Outcome, run_scenario
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 from nodes.hostile_clients import ATTACKS
 from scenarios.loader import load
 from scenarios.schema import Scenario

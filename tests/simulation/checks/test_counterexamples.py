@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 from tests.mutants.counterexamples import COUNTEREXAMPLES, FOLDER
 
 pytestmark = pytest.mark.slow

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from chainsim.api.loading import load
-from chainsim.protocols.external import commands
 from chainsim.runs.paired_runs.child_processes import Children, Forks
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.shared_run import SharedRun
+from chainsim.users_protocols.external import commands
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.cli.conftest import Chainsim, chainsim
 

@@ -17,7 +17,6 @@ import pytest
 
 from chainsim.api.loading import load
 from chainsim.examples import tendermint
-from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
@@ -26,6 +25,7 @@ from chainsim.runs.paired_runs import paired_run
 from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 from chainsim.simulation import scheduler
 from chainsim.support.exit_codes import Interrupted
+from chainsim.users_protocols.external import commands
 from tests.properties.sites import site_market
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY

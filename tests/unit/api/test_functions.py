@@ -18,7 +18,7 @@ import numpy as np
 import pytest
 
 import chainsim
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 from tests.unit.cli.conftest import SMALL, environment
 from tests.unit.protocols.external.support import SCENARIO, command
 

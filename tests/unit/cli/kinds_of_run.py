@@ -10,10 +10,10 @@ from contextlib import suppress
 from pathlib import Path
 
 import chainsim
-from chainsim.protocols.external import ChildFailure
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import Played, play, record
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external import ChildFailure
 from scenarios.schema import Scenario
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import SMALL

@@ -14,12 +14,12 @@ import pytest
 
 import chainsim as api
 from chainsim.cli.group import COMMANDS
-from chainsim.protocols.external import ChildFailure, commands
 from chainsim.report.replay.observed import read_summary
 from chainsim.results.values.summary import Ending
 from chainsim.simulation.status import WorldKind
 from chainsim.testing import cluster
 from chainsim.testing.errors import WrongUse
+from chainsim.users_protocols.external import ChildFailure, commands
 from consensus.protocol import is_external
 from scenarios.market.genesis import has_assets
 from tests.stored.releases import STORED
@@ -185,7 +185,7 @@ EVIDENCE = next((STORED / "6f8ddc4").glob("*/evidence/01-*.json"))
 def _little_work() -> Iterator[None]:
     """Give up a stuck run early, and draw charts without rendering their files."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
+        patch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
         patch.setattr(
             "chainsim.report.drawing.figure_files.write", lambda _figure, path: path.touch()
         )

@@ -8,7 +8,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.protocols.external import commands, wire
+from chainsim.users_protocols.external import commands, wire
 from consensus.declaring.external import command_of, declaration_in
 from scenarios.loader import load
 

@@ -63,7 +63,7 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
-    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.users_protocols.external.protocol_code._seen", {})
     yield
     sys.modules.pop("u_own", None)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 
 pytestmark = pytest.mark.slow
 

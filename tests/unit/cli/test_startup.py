@@ -27,7 +27,7 @@ LOADER = ("scenarios.loader", "scenarios.schema", "scenarios.files", "nodes.byza
 DATA_FILES = ("scenarios.files.formats", "scenarios.files.quantities.money_words")
 RARE_PARTS = (
     *DATA_FILES,
-    "chainsim.protocols.external.session",
+    "chainsim.users_protocols.external.session",
     "chainsim.runs.failover",
     "chainsim.simulation.network.ordered",
     "nodes.byzantine.behaviours.equivocate",
@@ -52,7 +52,7 @@ UNWANTED = {
         *OTHER_USES,
         *RARE_PARTS,
         "chainsim.report.pages.page",
-        "chainsim.protocols.protocol_run",
+        "chainsim.users_protocols.protocol_run",
     ),
     "show @last": (
         *OTHER_USES,

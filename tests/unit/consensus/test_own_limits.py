@@ -18,9 +18,9 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.explore.sweep.terminal import caveats
-from chainsim.protocols.external import commands
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.testing import cluster
+from chainsim.users_protocols.external import commands
 from consensus.declaration import Declaration
 from consensus.declaring.external import declaration_in, name_of
 from consensus.effects import Deliver, Milestone

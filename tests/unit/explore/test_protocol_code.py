@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.sweep.chunks import Chunk
 from chainsim.explore.sweep.journal import NAME, Journal
-from chainsim.protocols.external.protocol_code import UNKNOWN, fingerprint_of, running_digest
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, fingerprint_of, running_digest
 from tests.unit.explore.support import a_job
 
 Write = Callable[[dict[str, str]], None]
@@ -96,7 +96,7 @@ def test_digest_is_unknown_until_an_edited_protocol_is_reloaded(write: Write) ->
 def test_digest_is_unknown_after_an_edit_between_the_import_and_the_first_sweep(
     write: Write, monkeypatch: pytest.MonkeyPatch, edited: str
 ) -> None:
-    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.users_protocols.external.protocol_code._seen", {})
     files = {"u_node.py": "import chainsim, u_part\nclass Own(chainsim.Node): pass", **PLAIN}
     write(files)
     importlib.import_module("u_node")
@@ -116,7 +116,7 @@ def test_digest_is_unknown_after_an_edit_between_the_import_and_the_first_sweep(
 def test_digest_is_unknown_until_the_modules_are_reloaded_in_order(
     write: Write, monkeypatch: pytest.MonkeyPatch, has_swept: bool, reloaded: str
 ) -> None:
-    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.users_protocols.external.protocol_code._seen", {})
     node = "import chainsim\nfrom u_base import QUORUM\nclass Own(chainsim.Node): pass"
     write({"u_node.py": node, "u_base.py": "from u_part import *", "u_part.py": "QUORUM = 30"})
     module = importlib.import_module("u_node")

@@ -21,7 +21,7 @@ from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.explore.sweep.terminal import caveats, render
 from chainsim.explore.sweep.untried import never_seen
-from chainsim.protocols.external import commands, setting
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load
 
 OWN_SIZES = ("name=mine", "consensus.protocol=raft", "explore.sizes=[4, 4, 4, 5, 6, 7]")

@@ -13,9 +13,9 @@ from chainsim.explore.sweep.pools import Here, WithoutMain, Workers
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.terminal import caveats
-from chainsim.protocols.external import session
 from chainsim.support.advisories import Untested
 from chainsim.support.system import own_python
+from chainsim.users_protocols.external import session
 from tests.unit.explore.support import a_job, job
 
 NODE = "chainsim.examples.paxos:Paxos"

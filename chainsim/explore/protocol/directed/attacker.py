@@ -24,9 +24,9 @@ from chainsim.explore.protocol.directed.forgery_trials import ForgeryTrials, Gai
 from chainsim.explore.protocol.directed.goal import Goal
 from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
 from chainsim.explore.protocol.directed.value_tracking import Statement
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
-from chainsim.protocols.protocol_run.trial import image_of
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.trial import image_of
 from scenarios.tables.schedule_spec import TWIN
 
 MAX_CANDIDATES: Final = 16

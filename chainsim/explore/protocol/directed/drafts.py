@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from chainsim.protocols.external.forging import KIND_FIELDS
-from chainsim.protocols.external.values import COLLECTIONS, MARK
+from chainsim.users_protocols.external.forging import KIND_FIELDS
+from chainsim.users_protocols.external.values import COLLECTIONS, MARK
 from consensus.declaring.external import Path, field_at
 from nodes.byzantine.forging.signed_parts import Key, Layout, parts
 

@@ -12,10 +12,10 @@ from typing import Final
 from chainsim.explore.protocol.directed.message_pool import Envelope, MessagePool, phase_of
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.directed.value_tracking import ValueSet
-from chainsim.protocols.protocol_run.kernel import Kernel, token_text
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.node_program import NodeInstance
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.kernel import Kernel, token_text
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.programs.node_program import NodeInstance
 
 
 class Driver(MessagePool):

@@ -30,12 +30,12 @@ from chainsim.explore.protocol.directed.drafts import (
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import Goal
 from chainsim.explore.protocol.directed.value_tracking import is_id
-from chainsim.protocols.external.port import INDEX_FIELDS, TERM_FIELDS
-from chainsim.protocols.external.values import COLLECTIONS, MARK
-from chainsim.protocols.protocol_run.admission import signed_as
-from chainsim.protocols.protocol_run.lies import own_token
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.external.port import INDEX_FIELDS, TERM_FIELDS
+from chainsim.users_protocols.external.values import COLLECTIONS, MARK
+from chainsim.users_protocols.protocol_run.admission import signed_as
+from chainsim.users_protocols.protocol_run.lies import own_token
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 from consensus.declaring.external import field_at
 from nodes.byzantine.forging.signed_parts import parts
 

@@ -8,11 +8,11 @@ from typing import Final
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import Goal
 from chainsim.explore.protocol.directed.value_tracking import Statement
-from chainsim.protocols.external import wire
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.node_program import NodeImage
-from chainsim.protocols.protocol_run.process import Process
-from chainsim.protocols.protocol_run.trial import Trial
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.programs.node_program import NodeImage
+from chainsim.users_protocols.protocol_run.trial import Trial
 
 
 class Gain(IntEnum):

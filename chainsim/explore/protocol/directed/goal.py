@@ -10,10 +10,10 @@ from typing import Final
 
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.value_tracking import Statement, ValueSet
-from chainsim.protocols.external import wire
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
-from chainsim.protocols.protocol_run.trial import Trial
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.trial import Trial
 
 
 class Goal:

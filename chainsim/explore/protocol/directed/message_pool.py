@@ -12,10 +12,10 @@ from typing import Final, NamedTuple
 
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.directed.value_tracking import Statement, ValueSet, ValueTracker
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.lies import Lies
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.lies import Lies
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 
 Phase = tuple[int, int, str]
 """The index, round and kind that the messages of one phase share."""

@@ -14,9 +14,9 @@ from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import Goal
 from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
 from chainsim.explore.protocol.directed.value_tracking import Statement
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
-from chainsim.protocols.protocol_run.trial import Trial, image_of
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.trial import Trial, image_of
 
 RESTART_PERCENT: Final = 60
 """A run looks for useful restarts. Not all do, since the trials cost as much as the run itself."""

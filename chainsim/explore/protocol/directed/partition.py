@@ -15,8 +15,8 @@ from chainsim.explore.protocol.directed.message_pool import Envelope
 from chainsim.explore.protocol.directed.node_faults import NodeFaults
 from chainsim.explore.protocol.directed.time_outs import WAKE_UPS, TimeOuts, WakeUp
 from chainsim.explore.protocol.directed.value_tracking import Statement
-from chainsim.protocols.protocol_run.messages import Message
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
 
 BASE_EVENTS: Final = 10
 """Limit on a partition's events for each pair of validators, so that a livelock ends."""

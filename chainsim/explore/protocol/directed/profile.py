@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
-from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.kernel import Kernel
 
 MAX_PHASES: Final = 40
 """Maximum number of phases until a healthy run decides. It ends the run of a stalled protocol."""

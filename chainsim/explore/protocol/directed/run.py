@@ -12,9 +12,9 @@ from chainsim.explore.protocol.directed.message_pool import Envelope
 from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
 from chainsim.explore.protocol.directed.profile import MAX_PHASES, ProtocolProfile
 from chainsim.explore.protocol.moves import TWINS
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.process import Process
-from chainsim.protocols.protocol_run.trial import image_of
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.trial import image_of
 from scenarios.faults.byzantine import ALTER
 
 UNLIMITED: Final = 10**6

@@ -7,7 +7,7 @@ from typing import Final, Literal
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.node_faults import MAX_TIMERS, NodeFaults
-from chainsim.protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.process import Process
 
 MAX_TICKS: Final = 40
 """Maximum number of expiries until a time-out, for a protocol that counts one timer's ticks."""

@@ -12,9 +12,9 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.lies import Lies, own_token
-from chainsim.protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.lies import Lies, own_token
+from chainsim.users_protocols.protocol_run.messages import Message
 from consensus.declaring.external import TOKEN
 from nodes.byzantine.forging.signed_parts import parts
 

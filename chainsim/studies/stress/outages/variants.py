@@ -9,7 +9,6 @@ from datetime import datetime
 from itertools import product, starmap
 from typing import Final
 
-from chainsim.protocols.external.commands import flag
 from chainsim.runs.baseline import BESIDE, is_comparison
 from chainsim.studies.planning.variation import Point, RunRow, grid, require_small_grid
 from chainsim.studies.stress.outages.planned import PlannedOutage
@@ -19,6 +18,7 @@ from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
 from chainsim.studies.stress.screening.refusals import obstacle_in
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
+from chainsim.users_protocols.external.commands import flag
 from scenarios.faults.base import Fault
 from scenarios.loading.stage1_read.by_hand import as_option
 from scenarios.loading.stage2_convert.moved_outages import with_moved_outages

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from chainsim.examples import tendermint
-from chainsim.protocols.external import setting
+from chainsim.users_protocols.external import setting
 
 SCENARIO = """
 schema = 2

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli import main
-from chainsim.protocols.external import setting
+from chainsim.users_protocols.external import setting
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from scenarios.support import shell

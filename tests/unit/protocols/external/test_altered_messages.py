@@ -13,11 +13,11 @@ import pytest
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.protocols.external import commands
-from chainsim.protocols.external.session import Session
-from chainsim.protocols.timeline import view
-from chainsim.protocols.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
+from chainsim.users_protocols.external import commands
+from chainsim.users_protocols.external.session import Session
+from chainsim.users_protocols.timeline import view
+from chainsim.users_protocols.timeline.collector import Collector
 from consensus.declaring.external import Packet
 from nodes.byzantine import Options
 from nodes.byzantine.forging.alteration_plan import Plan

@@ -12,15 +12,15 @@ from types import SimpleNamespace
 import pytest
 
 from chainsim.examples.paxos import Ask
-from chainsim.protocols.external import commands, setting
-from chainsim.protocols.external.values import Codec, source_of
-from chainsim.protocols.timeline import causes, selection, stored, view
-from chainsim.protocols.timeline.collector import Collector
-from chainsim.protocols.timeline.steps import Item, Timeline, TimelineStep
 from chainsim.results.values.summary import FirstViolation
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled
+from chainsim.users_protocols.external import commands, setting
+from chainsim.users_protocols.external.values import Codec, source_of
+from chainsim.users_protocols.timeline import causes, selection, stored, view
+from chainsim.users_protocols.timeline.collector import Collector
+from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
 from consensus.effects import Broadcast, Persist
 from consensus.events import TimerFired
 from consensus.messages import Commit

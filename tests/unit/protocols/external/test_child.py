@@ -9,10 +9,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from chainsim.protocols.external import child, commands, session, wire
-from chainsim.protocols.external.child import Child, ChildFailure
-from chainsim.protocols.external.session import Session
 from chainsim.support.stopping import Abandoned, time_limit
+from chainsim.users_protocols.external import child, commands, session, wire
+from chainsim.users_protocols.external.child import Child, ChildFailure
+from chainsim.users_protocols.external.session import Session
 from scenarios.support import shell
 
 GREET = """

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
-from chainsim.protocols.external import commands, setting
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load
 from tests.unit.protocols.external.claimant import CHILD, SCENARIO
 

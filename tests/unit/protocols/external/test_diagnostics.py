@@ -18,13 +18,13 @@ from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.protocols.external import commands, setting
 from chainsim.report.replay.messages import MessageLog, shown
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from chainsim.support.stopping import Abandoned
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
+from chainsim.users_protocols.external import commands, setting
 from consensus.declaring.external import MAX_SHOWN, Packet
 from scenarios.loader import load, load_text
 from tests.unit.protocols.external.support import (

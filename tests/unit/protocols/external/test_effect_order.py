@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.protocols.external import commands, setting
 from chainsim.trace.records import MessageMoved
+from chainsim.users_protocols.external import commands, setting
 from consensus.declaring.external import Packet
 from scenarios.loader import load
 

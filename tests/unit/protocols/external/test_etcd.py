@@ -11,7 +11,7 @@ import pytest
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.protocols.external import commands, setting
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.cases import sized

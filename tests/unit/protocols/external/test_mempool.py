@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.protocols.external import commands, setting
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from chainsim import Refused
-from chainsim.protocols.external import ChildFailure
-from chainsim.protocols.external.commands import require_internal
 from chainsim.support.system.timers import GUARD_TIMER
 from chainsim.testing import CheckFailed, Cluster, Untested, WrongUse, cluster
+from chainsim.users_protocols.external import ChildFailure
+from chainsim.users_protocols.external.commands import require_internal
 from tests.unit.protocols.external import node_classes
 from tests.unit.protocols.external.node_classes import Blank, CountsRepeats, Propose, Voting
 

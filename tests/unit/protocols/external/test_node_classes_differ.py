@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import msgspec
 import pytest
 
-from chainsim.protocols.external.values import Codec
 from chainsim.testing import CheckFailed, cluster
+from chainsim.users_protocols.external.values import Codec
 from consensus.claims import is_below, is_same
 from consensus.effects import Claim
 from tests.unit.protocols.external.node_classes import Blank

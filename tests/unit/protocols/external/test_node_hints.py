@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, NewType
 import msgspec
 import pytest
 
-from chainsim.protocols.external.hints import exact_fields
+from chainsim.users_protocols.external.hints import exact_fields
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

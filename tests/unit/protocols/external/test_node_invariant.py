@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from chainsim.protocols.external.child import TIMEOUT_VARIABLE, ChildFailure
-from chainsim.protocols.external.node_class import greeting_of
 from chainsim.testing import CheckFailed, Cluster, cluster
+from chainsim.users_protocols.external.child import TIMEOUT_VARIABLE, ChildFailure
+from chainsim.users_protocols.external.node_class import greeting_of
 from consensus.errors import ConfigurationError
 from tests.unit.cli.conftest import Chainsim, chainsim
 from tests.unit.protocols.external.counting_nodes import Counting, StartsOnce

@@ -11,11 +11,11 @@ from typing import Any, NamedTuple
 import msgspec
 import pytest
 
-from chainsim.protocols.external import wire
-from chainsim.protocols.external.forging import Grammar
-from chainsim.protocols.external.node_class import greeting_of
-from chainsim.protocols.external.port import Port
-from chainsim.protocols.external.values import Codec
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.external.forging import Grammar
+from chainsim.users_protocols.external.node_class import greeting_of
+from chainsim.users_protocols.external.port import Port
+from chainsim.users_protocols.external.values import Codec
 from nodes.byzantine.forging.signed_parts import Layout
 from tests.unit.protocols.external.node_classes import Blank, Block, Colour, Commit, Vote
 

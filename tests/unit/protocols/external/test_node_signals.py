@@ -9,9 +9,9 @@ from contextlib import suppress
 
 import pytest
 
-from chainsim.protocols.external import ChildFailure
 from chainsim.support.stopping import terminable
 from chainsim.testing import cluster
+from chainsim.users_protocols.external import ChildFailure
 from tests.unit.protocols.external.node_classes import Blank
 
 Patch = Callable[[Callable[[], object]], None]

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from chainsim.protocols.external import commands, setting
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load_text
 from tests.unit.protocols.external.support import RESTART, SCENARIO, command, scenario
 

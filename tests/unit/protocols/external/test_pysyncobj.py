@@ -12,7 +12,7 @@ import pytest
 
 from chainsim.examples.pysyncobj.files import Disk, Mapping
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.protocols.external import commands, setting
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load_text
 from tests.sources import ROOT
 

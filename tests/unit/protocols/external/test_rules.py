@@ -8,11 +8,11 @@ import sys
 
 import pytest
 
-from chainsim.protocols.external import ChildFailure, commands, limits, values
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.network import Network
 from chainsim.testing import cluster
 from chainsim.trace import activity
+from chainsim.users_protocols.external import ChildFailure, commands, limits, values
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.network import Network
 from scenarios.support.rng import Stream
 from tests.unit.protocols.external.node_classes import Blank, Vote
 

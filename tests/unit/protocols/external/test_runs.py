@@ -18,12 +18,12 @@ from hypothesis import strategies as st
 from chainsim.dashboard.app import App
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.pools import Workers
-from chainsim.protocols.external import child, commands, setting, wire
-from chainsim.protocols.external.session import Session
 from chainsim.runs.build import build
 from chainsim.testing import cluster
 from chainsim.testing.strategies import schedules
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external import child, commands, setting, wire
+from chainsim.users_protocols.external.session import Session
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, live, note, screen, until, validator_rows
 from tests.unit.protocols.external.support import (
@@ -140,7 +140,7 @@ def test_failing_child_is_reported_with_event_and_stderr(
 
 
 def test_timers_that_stop_virtual_time_are_a_livelock(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.protocols.external.limits.MAX_EVENTS_AT_ONCE", 50)
+    monkeypatch.setattr("chainsim.users_protocols.external.limits.MAX_EVENTS_AT_ONCE", 50)
     assert run_scenario(scenario("spin")).worst.category == "livelock"
 
 
@@ -148,7 +148,7 @@ def test_child_and_grandchild_end_when_chainsim_is_killed(tmp_path: Path) -> Non
     os.mkfifo(tmp_path / "fifo")
     fifo = os.open(tmp_path / "fifo", os.O_RDONLY | os.O_NONBLOCK)
     program = (
-        "import os, sys; from chainsim.protocols.external import setting; "
+        "import os, sys; from chainsim.users_protocols.external import setting; "
         "setting(sys.argv[1]); os.kill(os.getpid(), 9)"
     )
     lingering = command("linger", str(tmp_path / "fifo"))

@@ -14,12 +14,12 @@ from rich.console import Console
 
 from chainsim.checks.base import Stall
 from chainsim.checks.stall_facts import Conflict, StallFacts
-from chainsim.protocols.external import commands, setting
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace import activity
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim, chainsim, process
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.protocols.external import commands
 from chainsim.trace.records import MessageMoved
+from chainsim.users_protocols.external import commands
 from scenarios.loader import load_text
 from tests.unit.protocols.external.altered_example import SCENARIO, example
 

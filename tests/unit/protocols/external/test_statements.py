@@ -9,11 +9,11 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
-from chainsim.protocols.external import commands
 from chainsim.report.replay.timeline import Timeline
 from chainsim.results.history.run_history import History
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external import commands
 from consensus.types import Committee, Member
 from scenarios.schema import declared
 from tests.simulation.consensus import elections as raft

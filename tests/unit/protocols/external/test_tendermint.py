@@ -12,10 +12,10 @@ from chainsim.examples import tendermint
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.protocols.external import commands, setting
 from chainsim.results.history.receipts import receipts_of
 from chainsim.results.history.request_log import refusals_in
 from chainsim.runs.build import build
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load, load_text
 from tests.cases import sized
 

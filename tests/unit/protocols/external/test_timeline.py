@@ -14,16 +14,16 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.protocols.external import commands, setting
-from chainsim.protocols.external.replica import ExternalReplica
-from chainsim.protocols.timeline import collector
-from chainsim.protocols.timeline.selection import Filter, select
-from chainsim.protocols.timeline.steps import Item, TimelineStep
 from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.replay.observed import observe
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
+from chainsim.users_protocols.external import commands, setting
+from chainsim.users_protocols.external.replica import ExternalReplica
+from chainsim.users_protocols.timeline import collector
+from chainsim.users_protocols.timeline.selection import Filter, select
+from chainsim.users_protocols.timeline.steps import Item, TimelineStep
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.unit.protocols.external.support import SCENARIO, cli, command

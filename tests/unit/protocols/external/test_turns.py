@@ -5,9 +5,9 @@ import sys
 
 import pytest
 
-from chainsim.protocols.external import commands, setting
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

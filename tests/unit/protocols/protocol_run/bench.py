@@ -7,9 +7,9 @@ from functools import cache
 from msgspec.structs import replace
 
 from chainsim import Node
-from chainsim.protocols.protocol_run.kernel import Kernel
-from chainsim.protocols.protocol_run.replay import scenario_of
-from chainsim.protocols.protocol_run.run import run_steps
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.tables.schedule_spec import Schedule
 

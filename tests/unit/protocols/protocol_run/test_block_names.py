@@ -8,11 +8,11 @@ from hashlib import sha256
 import pytest
 
 import chainsim
-from chainsim.protocols.protocol_run.account import Teller
-from chainsim.protocols.protocol_run.lies import Lies
-from chainsim.protocols.protocol_run.replay import scenario_of
-from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.report.wording.network.schedule import sentence
+from chainsim.users_protocols.protocol_run.account import Teller
+from chainsim.users_protocols.protocol_run.lies import Lies
+from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loader import brief_toml, load_text
 from tests.unit.protocols.protocol_run.bench import Recorder, Signing, act, scheduled, started
 

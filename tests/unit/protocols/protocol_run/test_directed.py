@@ -13,7 +13,7 @@ from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.schedules import SETUP_EVENTS, Runs
-from chainsim.protocols.external import commands
+from chainsim.users_protocols.external import commands
 from scenarios.loader import load
 from scenarios.support.rng import Stream
 from scenarios.tables import schedule_spec as spec

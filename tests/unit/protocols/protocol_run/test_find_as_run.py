@@ -10,13 +10,13 @@ import pytest
 import chainsim
 from chainsim.explore.shrink.likelihood import Task, _OriginalRun, measure
 from chainsim.explore.shrink.redraw import Beginning
-from chainsim.protocols.protocol_run.run import run_steps
-from chainsim.protocols.timeline import selection
-from chainsim.protocols.timeline.collector import Collector
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Executed, Violation
+from chainsim.users_protocols.protocol_run.run import run_steps
+from chainsim.users_protocols.timeline import selection
+from chainsim.users_protocols.timeline.collector import Collector
 from scenarios.loader import load, resolved_toml
 from scenarios.tables.schedule_spec import Deliver
 from tests.stored.releases import STORED
@@ -89,7 +89,7 @@ class Storing(Signing):
 
 
 def test_a_timeline_shows_a_lie_a_twin_and_what_a_slow_sync_released(monkeypatch):
-    monkeypatch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 0)
+    monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 0)
     steps = """
         { kind = "slow-disk", node = "n2" },
         { kind = "submit", node = "n2", token = 1 },
@@ -133,7 +133,7 @@ def test_the_tables_and_exports_of_a_find_without_a_chain_are_empty_and_say_why(
 
 
 def test_a_find_after_which_nothing_is_decided_warns_and_keeps_its_exit_code(monkeypatch):
-    monkeypatch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
+    monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
     scenario = scheduled(f"{__name__}:DecidesOnce", '{ kind = "submit", node = "n1", token = 1 }')
     run = chainsim.run(scenario)
     assert (run.exit_code, run.summary.outcome.tone) == (0, "warning")
@@ -143,7 +143,7 @@ def test_a_find_after_which_nothing_is_decided_warns_and_keeps_its_exit_code(mon
 
 
 def test_a_comparison_of_finds_gives_their_verdicts_and_no_story(monkeypatch, tmp_path, capsys):
-    monkeypatch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
+    monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
     step = '{ kind = "submit", node = "n1", token = 1 }'
     folders = [
         chainsim.run(scheduled(protocol, step), out=tmp_path).summary.run_dir
@@ -202,7 +202,7 @@ class Ballot:
 
 
 def test_the_view_of_a_node_in_a_find_is_the_term_that_it_has_reported(monkeypatch):
-    monkeypatch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 20)
+    monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 20)
     steps = ", ".join(f'{{ kind = "submit", node = "n{n}", token = {n} }}' for n in (1, 2))
     run = chainsim.run(scheduled(f"{__name__}:Numbered", steps))
     assert run.summary.views == {"n1": 0, "n2": 2, "n3": 0, "n4": 0}
@@ -221,7 +221,7 @@ def test_the_account_of_a_saved_find_says_that_it_is_recorded(tmp_path, capsys):
 
 
 def test_vary_warns_of_unknown_names_and_does_not_blame_its_settings(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 20)
+    monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 20)
     monkeypatch.setenv("COLUMNS", "200")
     step = '{ kind = "deliver", node = "n3", message = { from = "n1", type = "Put" } }'
     file = tmp_path / "steps.toml"

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from chainsim.protocols.external import ChildFailure
+from chainsim.users_protocols.external import ChildFailure
 from tests.unit.protocols.protocol_run.bench import (
     Ordered,
     Ping,
@@ -217,7 +217,7 @@ def test_state_in_the_class_is_refused():
     ],
 )
 def test_a_run_is_spent_by_work_that_breaks_no_limit_of_a_node(monkeypatch, limit, busy):
-    monkeypatch.setattr(f"chainsim.protocols.protocol_run.cluster.{limit}", 100)
+    monkeypatch.setattr(f"chainsim.users_protocols.protocol_run.cluster.{limit}", 100)
     with started(Recorder) as kernel:
         act(kernel, "n1", busy)
         assert not kernel.is_spent

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from chainsim.protocols.protocol_run.lies import Lies, own_token
+from chainsim.users_protocols.protocol_run.lies import Lies, own_token
 from tests.unit.protocols.protocol_run.bench import Signing, act, node, started
 
 

@@ -15,10 +15,10 @@ from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.shares import parts_of
-from chainsim.protocols.external import commands
-from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.runs.long_runs import progress_limit
 from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external import commands
+from chainsim.users_protocols.protocol_run.replay import scenario_of
 from scenarios.loader import load
 from scenarios.tables import schedule_spec as spec
 from tests.cases import sized

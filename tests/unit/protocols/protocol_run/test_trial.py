@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from chainsim.protocols.protocol_run.trial import Trial, image_of
+from chainsim.users_protocols.protocol_run.trial import Trial, image_of
 from tests.unit.protocols.protocol_run.bench import Ping, Recorder, act, node, started
 
 

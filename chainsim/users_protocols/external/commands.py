@@ -1,0 +1,192 @@
+"""Tracks which external protocol commands may be started, and pools their idle processes.
+
+Only the caller can allow a command, on the command line or in Python. A command in a scenario file
+or run folder merely records what ran; it is never started without that permission.
+"""
+
+from __future__ import annotations
+
+import json
+import tomllib
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from threading import Lock
+from typing import Any, Final, TypeVar
+
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Refused
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.external.child import Child, ChildFailure
+from consensus.declaring.external import command_of, name_of
+from consensus.protocol import is_external
+from scenarios.support import shell
+from scenarios.syntax.overrides import parse_setting
+
+T = TypeVar("T")
+
+PATH: Final = "consensus.protocol"
+
+_allowed: Final[set[str]] = set()
+_idle: Final[dict[str, Child]] = {}
+"""At most one child per command that the next run can use."""
+_blocks: Final[list[frozenset[str]]] = []
+"""For each open ``temporary_permissions``, the commands allowed before the first of them."""
+_lock: Final = Lock()
+
+
+def allow(*commands: str) -> None:
+    """Allow these external protocol commands to run, in this process and its workers."""
+    _allowed.update(commands)
+
+
+@contextmanager
+def temporary_permissions() -> Iterator[None]:
+    """On exit, revokes the commands that were allowed inside the block and ends their idle
+    processes. If blocks overlap in several threads, the last one to exit does this."""
+    with _lock:
+        _blocks.append(_blocks[0] if _blocks else frozenset(_allowed))
+    try:
+        yield
+    finally:
+        with _lock:
+            before = _blocks.pop()
+            for command in () if _blocks else _allowed - before:
+                _allowed.remove(command)
+                if command in _idle:
+                    _idle.pop(command).close()
+
+
+def allowed() -> tuple[str, ...]:
+    """The commands allowed so far."""
+    return tuple(sorted(_allowed))
+
+
+def call_allowing(commands: Iterable[str], call: Callable[..., T], /, *args: Any, **kw: Any) -> T:
+    """Run a worker's task with the commands that its parent allows."""
+    allow(*commands)
+    return call(*args, **kw)
+
+
+def revoke() -> None:
+    """Withdraw every permission, and end the idle children."""
+    _allowed.clear()
+    while _idle:
+        _idle.popitem()[1].close()
+
+
+def may_run(protocol: str) -> bool:
+    """Whether the protocol needs no command, or one that is allowed."""
+    command = command_of(protocol)
+    return command is None or command in _allowed
+
+
+def require_allowed(protocol: str) -> None:
+    """Raise ``Refused`` if running the protocol needs a command that is not allowed."""
+    if not may_run(protocol):
+        raise Refused(
+            "the scenario's protocol is a command, which chainsim starts only if you name it. "
+            f"If you trust it, add{flag(protocol)} (in Python: the argument command, or "
+            "chainsim.users_protocols.external.allow)"
+        )
+
+
+def require_internal(protocol: str, feature: str) -> None:
+    """Raise ``Refused`` if the protocol is external, since ``feature`` can't work with it."""
+    if is_external(protocol):
+        what = "a chainsim.Node" if command_of(protocol) is None else "an external protocol"
+        raise Refused(
+            f"{feature} doesn't work with {what}; run, explore, shrink, replay and report do"
+        )
+
+
+def flag(protocol: str) -> str:
+    """The `` --exec COMMAND`` to append to a suggested command; empty for built-in protocols."""
+    command = command_of(protocol)
+    return "" if command is None else f" --exec {shell.quote(command)}"
+
+
+def setting(command: str) -> str:
+    """Allow and start ``command``; return the ``PATH=VALUE`` override that makes it a scenario's
+    protocol. Raises ``Refused`` if the handshake fails."""
+    if not command.isprintable():
+        raise Refused(f"the command {command!r} has control characters")
+    allow(command)
+    try:
+        if command not in _idle:
+            _idle[command] = Child(command)
+    except ChildFailure as failure:
+        raise Refused(str(failure)) from None
+    return f"{PATH}={json.dumps(declared_name(_idle[command]), ensure_ascii=False)}"
+
+
+def cpu_ns() -> int:
+    """The CPU time that this process's children have used; call it between runs."""
+    return wall_clock.children_cpu_ns() + sum(child.cpu_ns() for child in list(_idle.values()))
+
+
+def resolved(overrides: Iterable[str]) -> list[str]:
+    """Allow and start each external protocol in ``overrides``, and add what it declares."""
+    done = []
+    for override in map(parse_setting, overrides):
+        command = None
+        if override.field == PATH:
+            value = override.value
+            with suppress(tomllib.TOMLDecodeError):
+                value = str(tomllib.loads(f"value = {value}")["value"])
+            command = command_of(value)
+        done.append(override.text if command is None else setting(command))
+    return done
+
+
+def resolved_name(protocol: str) -> str:
+    """Allow and start an external protocol; return its name, extended with what it declares in the
+    handshake. Built-in names are returned unchanged. Raises ``Refused``."""
+    command = command_of(protocol)
+    return protocol if command is None else str(json.loads(parse_setting(setting(command)).value))
+
+
+def declared_name(child: Child) -> str:
+    """A protocol name that encodes the child's command and what it declared in its handshake."""
+    return name_with(child.command, child.greeting)
+
+
+def name_with(command: str, hello: wire.Greeting) -> str:
+    """A protocol name that encodes a command and an answer to hello."""
+    has_disk = "diskless" not in hello.features
+    return name_of(
+        command, hello.fault_model, hello.links, hello.progress_us, hello.resilience, has_disk
+    )
+
+
+def acquire(protocol: str, *, fresh: bool = False) -> Child:
+    """Take an idle child process for one run, or start one; ``fresh`` always starts a new one."""
+    require_allowed(protocol)
+    command = command_of(protocol)
+    assert command is not None
+    child = None if fresh else _idle.pop(command, None)
+    if child is None or not _reset(child):
+        child = Child(command)
+    if declared_name(child) != protocol:
+        now = declared_name(child).partition(":")[0]
+        child.fail("misuse", f"declares {now}, but the scenario has {protocol.partition(':')[0]}")
+    child.is_fresh = False
+    return child
+
+
+def release(child: Child) -> None:
+    """Keep a child process for the next run if it supports ``reset``; otherwise end it."""
+    reusable = child.is_ready and "reset" in child.greeting.features and child.command in _allowed
+    if not reusable or _idle.setdefault(child.command, child) is not child:
+        child.close()
+
+
+def _reset(child: Child) -> bool:
+    """Reset an idle child process for a new run; end it if the reset fails."""
+    with suppress(ChildFailure):
+        if child.is_idle() and (
+            child.is_fresh
+            or not child.decode(wire.EFFECTS, child.exchange(wire.ENCODER.encode(wire.Reset())))
+        ):
+            return True
+    child.close()
+    return False

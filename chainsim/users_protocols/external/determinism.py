@@ -1,0 +1,158 @@
+"""Checks that new objects of a ``Node`` class answer a run's events as the first ones did.
+
+Run as a module, it answers the events on standard input for ``check_in_new_process``.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from typing import Final
+
+from chainsim.support import stopping
+from chainsim.support.advisories import Untested, advise
+from chainsim.support.guard import timeout_s
+from chainsim.support.system import own_python
+from chainsim.users_protocols.external.child import ChildFailure, difference
+from chainsim.users_protocols.external.hash_seed import fixed
+from chainsim.users_protocols.external.host import EVENT, ObjectHost
+from chainsim.users_protocols.external.wire import without_notes
+from scenarios.support import shell
+
+Transcript = Sequence[tuple[bytes, bytes]]
+
+NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
+"""Set in the new process, so that a module that runs a scenario on import starts no further one."""
+_NOT_IMPORTABLE: Final = "it can't be loaded there. Define the class in a module of its own"
+_ACTS_DIFFERENTLY: Final = (
+    "it acts differently there. Replace any patch by a subclass, and sort the sets in its loops"
+)
+
+
+class _NotRepeated(Exception):
+    """No new process repeated the whole run. The text is a clause that says why."""
+
+
+def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
+    """Repeat the events one node after another, which also reveals state that nodes share.
+    Raises ``ChildFailure``."""
+    second = ObjectHost(first.protocol, first.codec)
+    with _unobserved():
+        for line, answer in sorted(transcript, key=lambda pair: -EVENT.decode(pair[0]).instance):
+            advice = (
+                "Keep all state in self, not in a class or module, and use self.random and "
+                "self.now_us"
+            )
+            _compare(second, line, answer, second.exchange(line), advice)
+
+
+def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
+    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``. If
+    no new process can repeat them all, it warns with ``Untested`` and returns the reason."""
+    if NESTED_VARIABLE in os.environ or not transcript:
+        return ""
+    try:
+        _compare_new_processes(host, transcript)
+    except _NotRepeated as reason:
+        text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
+        advise(Untested(text))
+        return str(reason)
+    return ""
+
+
+def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
+    lines = [line for line, _ in transcript]
+    original = [answer for _, answer in transcript]
+    own_seed = fixed()
+    first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
+    if own_seed is not None and first == original:
+        return
+    # Only two new processes give a verdict that repeats: a test may have patched the class here,
+    # and a random hash seed often orders a small set as the first process did.
+    second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
+    advice = (
+        "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
+        f"or start the command with {shell.assignment('PYTHONHASHSEED', '0').rstrip()}"
+    )
+    if own_seed is not None:
+        advice = (
+            "PYTHONHASHSEED must be set before Python starts, and doesn't order a set of objects "
+            "that are hashed by their address: use sorted(), or define __hash__"
+        )
+    try:
+        for line, answer, again in zip(lines, first, second, strict=False):
+            _compare(host, line, answer, again, advice)
+    except ChildFailure as failure:
+        failure.needs_hash_seed = own_seed is None
+        raise
+    # Two processes that agree prove nothing about a run which neither of them repeated.
+    for answers in (first, second):
+        if len(answers) < len(lines) or not all(map(_is_same, answers, original)):
+            raise _NotRepeated(_ACTS_DIFFERENTLY)
+
+
+def _is_same(answer: bytes, again: bytes) -> bool:
+    return answer == again or without_notes(answer) == without_notes(again)
+
+
+def _compare(host: ObjectHost, line: bytes, answer: bytes, again: bytes, advice: str) -> None:
+    if not _is_same(answer, again):
+        host.line = line
+        what = f"is not deterministic: a new node answered the same events differently. {advice}"
+        host.fail("nondeterminism", what, *difference(answer, again))
+
+
+def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -> list[bytes]:
+    """The answers up to the process's first failure. Raises ``_NotRepeated`` if there are none."""
+    if protocol.startswith("__"):  # such as __main__, which is another module in each process
+        raise _NotRepeated(_NOT_IMPORTABLE)
+    variables = {NESTED_VARIABLE: "1", "PYTHONHASHSEED": str(hash_seed)}
+    try:
+        done = subprocess.run(
+            [*own_python.PYTHON, "-m", __name__, protocol],
+            input=b"\n".join(lines),
+            capture_output=True,
+            env=own_python.environment() | variables,
+            timeout=min(timeout_s(), stopping.left_s()),
+            check=False,
+        )
+    except subprocess.TimeoutExpired:
+        raise _NotRepeated("that took too long. Raise CHAINSIM_EXEC_TIMEOUT") from None
+    except OSError as error:
+        raise _NotRepeated(f"Python did not start: {error}") from None
+    # The author's code may have written to the descriptor itself.
+    prefix = NESTED_VARIABLE.encode()
+    printed = done.stdout.split(b"\n")[:-1]
+    answers = [line.partition(prefix)[2] for line in printed if prefix in line]
+    if not answers:
+        raise _NotRepeated(_NOT_IMPORTABLE)
+    return answers
+
+
+@contextmanager
+def _unobserved() -> Iterator[None]:
+    """Silence ``print`` and ``breakpoint``, which the author has already seen once."""
+    hook = sys.breakpointhook
+    sys.breakpointhook = lambda *_args, **_options: None
+    try:
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+            yield
+    finally:
+        sys.breakpointhook = hook
+
+
+def _answer_standard_input(protocol: str) -> None:
+    lines = sys.stdin.buffer.readlines()
+    output = sys.stdout.buffer
+    with _unobserved():
+        host = ObjectHost(protocol)
+        for line in lines:
+            output.write(b"%b%b\n" % (NESTED_VARIABLE.encode(), host.exchange(line)))
+
+
+if __name__ == "__main__":
+    _answer_standard_input(sys.argv[1])

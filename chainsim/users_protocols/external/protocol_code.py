@@ -1,0 +1,190 @@
+"""The fingerprint of a user's protocol, by which journals and cluster workers notice a change.
+
+It covers the protocol's module, the modules of its base classes, and the user's modules that these
+import. For a command, it covers the files that the command names, and the imports of a Python
+program among them. A user's behaviour or check is treated like the class of a protocol.
+"""
+
+from __future__ import annotations
+
+import shutil
+import sys
+import warnings
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from hashlib import sha256
+from importlib import invalidate_caches
+from inspect import getmodule
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.users_protocols.external import ChildFailure, commands
+from chainsim.users_protocols.external.imported_files import is_edited
+from chainsim.users_protocols.external.imports import Module, is_users, locate, users_files
+from consensus.declaring.external import command_of
+from consensus.protocol import PROTOCOLS, find_protocol, import_named
+from scenarios.support import shell
+
+UNKNOWN: Final = "unknown"
+"""Takes the place of the digest of code that has no file, or whose file this process has outlived.
+Such code never counts as unchanged."""
+
+Fingerprint = dict[str, str]
+"""The SHA-256 of each file, by the name of its module or by its place in a command."""
+
+
+def fingerprint_of(protocol: str) -> Fingerprint:
+    """The fingerprint of a protocol's files as they are now; empty for a built-in protocol.
+
+    Raises ``ConfigurationError`` if the protocol can't be imported.
+    """
+    if protocol in PROTOCOLS:
+        return {}
+    invalidate_caches()  # the finders may not have noticed a new file
+    command = command_of(protocol)
+    files = files_of_class(protocol) if command is None else _files_of_command(command)
+    return {name: _file_digest(files[name]) for name in sorted(files)}
+
+
+def _file_digest(file: Path | None) -> str:
+    try:
+        return UNKNOWN if file is None else sha256(file.read_bytes()).hexdigest()
+    except OSError:
+        return UNKNOWN
+
+
+def files_of_class(protocol: str) -> Mapping[str, Path | None]:
+    """The user's files behind a class, by module name; its own comes first."""
+    factory = import_named(protocol, "class")
+    roots = [_loaded(protocol.partition(":")[0])]
+    for base in getattr(factory, "__mro__", ()):
+        module = _loaded(base.__module__)
+        if is_users(module, [module.name.partition(".")[0]]):
+            roots.append(module)
+    # A notebook has no file, and must not be left out for that.
+    return {root.name: root.file for root in roots} | users_files(roots)
+
+
+def _loaded(name: str) -> Module:
+    module = sys.modules.get(name)
+    file = getattr(module, "__file__", None)
+    return Module(name, Path(file) if file else None, tuple(getattr(module, "__path__", ())))
+
+
+def _files_of_command(command: str) -> Mapping[str, Path | None]:
+    files = {}
+    for place, file in enumerate(_named_files(command)):
+        files[f"file {place}"] = file
+        if _is_python(file):
+            files |= users_files([Module(f"file {place}", file)], file.resolve().parent)
+    words = shell.split(command)
+    if "-m" in words[:-1]:  # python -m NAME runs a module, or the __main__ of a package
+        name = words[words.index("-m") + 1]
+        modules = (locate(each, Path.cwd()) for each in (name, f"{name}.__main__"))
+        files |= users_files(filter(None, modules), Path.cwd())
+    return files
+
+
+def _named_files(command: str) -> list[Path]:
+    """The program of a command, and those of its arguments that are files."""
+    program, *arguments = shell.split(command)
+    files = []
+    for word in filter(None, (shutil.which(program), *arguments)):
+        with suppress(OSError):  # an argument may be too long for a path
+            if Path(word).is_file():
+                files.append(Path(word))
+    return files
+
+
+def _is_python(file: Path) -> bool:
+    with suppress(OSError), file.open("rb") as opened:
+        first_line = opened.readline(256)
+        return file.suffix == ".py" or (first_line.startswith(b"#!") and b"python" in first_line)
+    return False
+
+
+class _Seen(NamedTuple):
+    """A protocol's code when this process last ran it."""
+
+    fingerprint: Fingerprint
+    specs: dict[str, object]
+    """The ``__spec__`` of each imported module, in the order of ``sys.modules``. A reload replaces
+    that object."""
+
+
+_seen: Final[dict[str, _Seen]] = {}
+
+
+def running_digest(protocol: str) -> str:
+    """A digest of the code that this process runs as ``protocol``; empty if that is built in.
+
+    Python keeps running an imported module after its file has changed, so the digest is then
+    ``UNKNOWN``, with a warning. An idle process of a command that has changed is ended instead.
+    """
+    fingerprint = fingerprint_of(protocol)
+    if not fingerprint:
+        return ""
+    before = _seen.get(protocol)
+    if command_of(protocol) is None:
+        if _is_outdated(protocol, before, fingerprint):
+            warnings.warn(
+                f"a file of {protocol} has changed since Python imported it, so the "
+                "results may be those of the old code; restart Python to test the new code",
+                stacklevel=2,
+            )
+            return UNKNOWN
+    elif before is not None and before.fingerprint != fingerprint and commands.may_run(protocol):
+        with suppress(ChildFailure):  # the first run reports a program that fails
+            commands.acquire(protocol).close()
+    specs = {name: _spec_of(name) for name in list(sys.modules) if name in fingerprint}
+    _seen[protocol] = _Seen(fingerprint, specs)
+    if UNKNOWN in fingerprint.values():
+        return UNKNOWN
+    return sha256(msgspec.json.encode(fingerprint)).hexdigest()
+
+
+def joint_digest(names: Iterable[str]) -> str:
+    """The ``running_digest`` of several protocols, behaviours and checks together."""
+    digests = [running_digest(name) for name in names]
+    return UNKNOWN if UNKNOWN in digests else "".join(digests)
+
+
+def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
+    """Whether a changed module, or the protocol's that builds on it, hasn't been imported again."""
+    if before is None:  # a script may have imported the protocol long before its first sweep
+        return any(map(is_edited, now))
+    changed = [name for name, digest in before.fingerprint.items() if now.get(name) != digest]
+    imported = [name for name in changed if name in now and name in {*before.specs, *sys.modules}]
+    if not imported:
+        return False
+    for name in (*imported, protocol.partition(":")[0]):
+        # Without an earlier specification, a function imported the module, in either version.
+        if name not in before.specs or _spec_of(name) is before.specs[name]:
+            return True
+    # A module keeps what it has imported from another, so it must be reloaded after that one.
+    # Python moves each module that it has executed to the end of ``sys.modules``.
+    order_now = [name for name in list(sys.modules) if name in before.specs and name in now]
+    return order_now != [name for name in before.specs if name in order_now]
+
+
+def _spec_of(name: str) -> object:
+    return getattr(sys.modules.get(name), "__spec__", None)
+
+
+def program_digest(protocol: str) -> str:
+    """The digest by which releases up to 0.9.0 identified a user's protocol: that of its own
+    module, or of the files that its command names. Empty for a built-in protocol."""
+    if protocol in PROTOCOLS:
+        return ""
+    if (command := command_of(protocol)) is not None:
+        files = _named_files(command)
+    else:
+        file = getattr(getmodule(find_protocol(protocol)), "__file__", None)
+        files = [Path(file)] if file else []
+    digest = sha256()
+    for path in files:
+        with suppress(OSError):
+            digest.update(path.read_bytes())
+    return digest.hexdigest()

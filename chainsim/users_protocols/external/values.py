@@ -1,0 +1,326 @@
+"""Writes the messages and records of a ``Node`` as JSON, and restores them with their types.
+
+The JSON describes itself, so a missing or wrong annotation changes no value:
+
+    Vote(4, b"\\xab", Phase.COMMIT)   {"@": "Vote", "round": 4, "block": "@bytes:ab",
+                                      "phase": "@Phase:COMMIT"}
+    (1, 2)                           [1, 2]
+    [1, 2]                           {"@list": [1, 2]}, and likewise for sets
+    {1: 2}                           {"@dict": [[1, 2]]}, unless all keys are strings
+
+An attacker looks for signers directly under their key. So there the mark joins the key, as in
+``"signers@set": ["a", "b"]``.
+"""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import sys
+from collections.abc import Callable, Collection
+from enum import Enum, Flag
+from functools import cache
+from hashlib import sha256
+from math import isfinite, isinf
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.users_protocols.external.limits import MAX_NESTING, MAX_VALUE_BYTES, Oversized, in_mib
+from consensus.claims import Typed, is_same, without_classes
+
+MARK: Final = "@"
+MAX_DIGEST: Final = 80
+"""A longer id of a block is replaced by its hash."""
+COLLECTIONS: Final[dict[str, type]] = {
+    "@list": list,
+    "@set": set,
+    "@frozenset": frozenset,
+    "@dict": dict,
+}
+_SIZED: Final = (str, bytes, tuple, list, set, frozenset, dict)
+
+
+class Codec:
+    """Translates the values of one run, and remembers their classes."""
+
+    def __init__(self, signers: Collection[str | int] = ()) -> None:
+        self._signers: Final = signers
+        self.classes: Final[dict[str, Any]] = {"": str, "bytes": bytes, "float": float}
+        self._names: Final[dict[type, str]] = {}
+        self._first_ids: Final[dict[tuple[int, str], Any]] = {}
+        """The first id of a block for each index and digest."""
+        self._room = 0
+        """The bytes left for the value that is being translated. Each part takes its least size
+        before it is copied, since parts that a value shares may make it endless."""
+
+    def scratch(self) -> Codec:
+        """A codec with the same names of classes, whose ids of blocks this one doesn't learn."""
+        other = copy.copy(self)
+        vars(other)["_first_ids"] = {}
+        return other
+
+    def encode(self, value: Any, place: str) -> Any:
+        """Return ``value`` as a JSON value. Raises ``TypeError`` and ``Oversized``, which name the
+        ``place``."""
+        return self._within_limits(place, self._encode, value, place)
+
+    def comparable(self, value: Any, place: str) -> Any:
+        """Reduce a claim's value or a block's id to strings, numbers and lists of the same order,
+        marked with their classes. Raises ``Oversized``."""
+        return self._within_limits(place, self._comparable, value)
+
+    def digest(self, index: int, block: Any) -> str:
+        """A short text that differs between the different ids of the blocks at one index."""
+        self.encode(block, "block")  # refuses a type whose text might be its address
+        typed = self.comparable(block, "block")
+        digest = _shortened(without_classes(typed))
+        # A named tuple equals a tuple but no other named tuple, which no text by itself can say.
+        # So the classes show only where they contradict the first id with this content.
+        if is_same(self._first_ids.setdefault((index, digest), typed), typed):
+            return digest
+        return _shortened(typed) if typed != without_classes(typed) else f"{digest} without a class"
+
+    def _within_limits(self, place: str, translate: Callable[..., Any], *arguments: Any) -> Any:
+        self._room = MAX_VALUE_BYTES
+        try:
+            result = translate(*arguments, 0)
+        except RecursionError:
+            raise Oversized(
+                f"has a {place} that contains itself, or is nested too deeply for Python's "
+                f"recursion limit (at most {MAX_NESTING:,} levels). Refer to other values by id"
+            ) from None
+        if self._room < 0:
+            raise too_large(place)
+        return result
+
+    def _has_room(self, value: Any, depth: int) -> bool:
+        """Take the least size of ``value`` without its parts. Once there is no room, translations
+        return at once, and their result is void."""
+        if depth > MAX_NESTING:
+            raise RecursionError
+        if isinstance(value, _SIZED):
+            self._room -= len(value) + 2
+        elif type(value) is int:
+            self._room -= value.bit_length() >> 2  # fewer than its decimal digits
+        return self._room >= 0
+
+    def _encode(self, value: Any, place: str, depth: int) -> Any:
+        if not self._has_room(value, depth):
+            return None
+        kind: type = type(value)
+        if kind is str:
+            return f"@:{value}" if value.startswith(MARK) else value
+        if kind is int or kind is bool or value is None:
+            return value
+        if (names := fields_of(kind)) is not None:
+            document = {MARK: self._name_of(kind)}
+            for name in names:
+                document[name] = getattr(value, name)
+            return self._encode_members(document, place, depth + 1)
+        if kind is dict and all(type(key) is str and MARK not in key for key in value):
+            return self._encode_members(value, place, depth + 1)
+        if kind is tuple or kind in COLLECTIONS.values():
+            return self._encode_collection(value, f"{place}[…]", depth + 1)
+        return self._encode_scalar(value, place)
+
+    def _encode_members(self, members: dict[str, Any], place: str, depth: int) -> dict[str, Any]:
+        document: dict[str, Any] = {}
+        size = 0
+        for key, value in members.items():
+            size += len(key) + 3
+            # Most fields are plain, and a call for each is slow.
+            if type(value) is int:
+                size += value.bit_length() >> 2
+                document[key] = value
+            elif type(value) is str and MARK not in value:
+                size += len(value)
+                document[key] = value
+            else:
+                encoded = self._encode(value, f"{place}.{key}", depth)
+                if key in self._signers and (mark := mark_of(encoded)):
+                    document[key + mark] = encoded[mark]
+                else:
+                    document[key] = encoded
+        self._room -= size
+        return document
+
+    def _encode_collection(self, value: Any, place: str, depth: int) -> Any:
+        kind = type(value)
+        parts = value.items() if kind is dict else value
+        items = [self._encode(item, place, depth) for item in parts]
+        if kind in (set, frozenset) and self._room >= 0:  # their order differs between processes
+            items.sort(key=msgspec.json.encode)
+        return items if kind is tuple else {MARK + kind.__name__: items}
+
+    def _encode_scalar(self, value: Any, place: str) -> Any:
+        kind = type(value)
+        if kind is bytes:
+            return f"@bytes:{value.hex()}"
+        if kind is float:
+            return value if isfinite(value) else f"@float:{value}"
+        if isinstance(value, Enum):
+            return (
+                f"@{self._name_of(kind)}:{value.value if isinstance(value, Flag) else value.name}"
+            )
+        remedy = "Use a dataclass, enum, tuple, list, set, dict, str, bytes, number or None"
+        for plain in (*COLLECTIONS.values(), tuple, str, bytes, int, float):
+            if isinstance(value, plain):
+                remedy = f"Convert it with {plain.__name__}(…)"
+        raise TypeError(f"{place} has the type {kind.__name__}, which can't be copied. {remedy}")
+
+    def _comparable(self, value: Any, depth: int) -> Any:
+        if not self._has_room(value, depth):
+            return None
+        kind: type = type(value)
+        if isinstance(value, Enum):
+            return Typed.of(kind, self._name_of(kind), self._comparable(value.value, depth + 1))
+        if isinstance(value, bytes):
+            return value.hex()
+        if isinstance(value, float) and isinf(value):  # JSON has no infinity
+            return sys.float_info.max if value > 0 else -sys.float_info.max
+        if (names := _compared_fields(kind)) is not None:
+            self._room -= 3 * len(names)
+            fields = [self._comparable(getattr(value, name), depth + 1) for name in names]
+            return Typed.of(kind, self._name_of(kind), fields)
+        if not isinstance(value, tuple | list | set | frozenset | dict):
+            return value
+        parts = value.items() if isinstance(value, dict) else value
+        items = [self._comparable(item, depth + 1) for item in parts]
+        if not isinstance(value, tuple | list) and self._room >= 0:
+            # Classes only break ties, so that named and plain tuples sort alike.
+            items.sort(key=lambda item: (repr(without_classes(item)), repr(item)))
+        return items
+
+    def _name_of(self, kind: type) -> str:
+        if kind not in self._names:
+            name = kind.__name__
+            while name in self.classes:  # two classes may have one name
+                name += "+"
+            self.classes[name] = kind
+            self._names[kind] = name
+        return self._names[kind]
+
+    def decode(self, document: Any) -> Any:
+        """Build a new value from the result of ``encode``."""
+        kind = type(document)
+        if kind is list:
+            return tuple([self.decode(item) for item in document])
+        if kind is str and document.startswith(MARK):
+            return self._decode_scalar(document)
+        if kind is not dict:
+            return document
+        if MARK not in document and (mark := mark_of(document)):
+            return COLLECTIONS[mark](self.decode(document[mark]))
+        members = {}
+        for key, part in document.items():
+            if MARK not in key:
+                is_plain = type(part) is int or (type(part) is str and MARK not in part)
+                members[key] = part if is_plain else self.decode(part)
+            elif key != MARK:
+                name, _, collection = key.partition(MARK)
+                members[name] = self.decode({MARK + collection: part})
+        return _built(self.classes[document[MARK]], members) if MARK in document else members
+
+    def _decode_scalar(self, document: str) -> Any:
+        name, _, text = document[1:].partition(":")
+        kind = self.classes[name]
+        if kind is bytes:
+            return bytes.fromhex(text)
+        if issubclass(kind, Flag):
+            return kind(int(text))
+        return kind[text] if issubclass(kind, Enum) else kind(text)
+
+
+def too_large(place: str) -> Oversized:
+    """The error for a value whose JSON is too long."""
+    return Oversized(f"has a {place} of more than {in_mib(MAX_VALUE_BYTES)} as JSON. Split it")
+
+
+def _shortened(block_id: Any) -> str:
+    text = str(block_id)
+    return text if len(text) <= MAX_DIGEST else sha256(text.encode()).hexdigest()
+
+
+def source_of(document: Any) -> str:
+    """Write the result of ``Codec.encode`` as Python, but bytes in hexadecimal.
+
+    Unlike ``repr`` of the decoded value, this runs none of the author's code, and sorts sets.
+    """
+    if type(document) is list:
+        items = ", ".join(map(source_of, document))
+        return f"({items},)" if len(document) == 1 else f"({items})"
+    if type(document) is str and document.startswith(MARK):
+        name, _, text = document[1:].partition(":")
+        return {"": repr(text), "bytes": f"0x{text}", "float": text}.get(name, f"{name}.{text}")
+    if type(document) is not dict:
+        return repr(document)
+    if mark := mark_of(document):
+        return _source_of_collection(mark, document[mark])
+    members = {}
+    for key, part in document.items():
+        name, is_marked, collection = key.partition(MARK)
+        if key != MARK:
+            members[name] = {MARK + collection: part} if is_marked else part
+    if MARK not in document:
+        return _source_of_collection("@dict", members.items())
+    fields = ", ".join(f"{name}={source_of(part)}" for name, part in members.items())
+    return f"{document[MARK]}({fields})"
+
+
+def _source_of_collection(mark: str, items: Collection[Any]) -> str:
+    if mark == "@dict":
+        return "{" + ", ".join(": ".join(map(source_of, pair)) for pair in items) + "}"
+    text = ", ".join(map(source_of, items))
+    if mark == "@list":
+        return f"[{text}]"
+    return f"{{{text}}}" if items else "set()"
+
+
+def _built(kind: Any, fields: dict[str, Any]) -> Any:
+    if not _is_dataclass(kind):
+        return kind(**fields)
+    # The class may have an __init__ with other parameters than its fields.
+    value: Any = object.__new__(kind)
+    for name, field in fields.items():
+        object.__setattr__(value, name, field)
+    # A receiver derives ids and validates fields itself, as a real parser would.
+    finish = getattr(value, "__post_init__", None)
+    if finish is not None and finish.__code__.co_argcount == 1:  # an InitVar is not sent
+        finish()
+    return value
+
+
+@cache
+def _is_dataclass(kind: Any) -> bool:
+    return not issubclass(kind, tuple) and dataclasses.is_dataclass(kind)
+
+
+@cache
+def fields_of(kind: Any) -> tuple[str, ...] | None:
+    """The field names of a dataclass, named tuple or msgspec struct; None for other types."""
+    if dataclasses.is_dataclass(kind):
+        return tuple(field.name for field in dataclasses.fields(kind))
+    return getattr(kind, "_fields" if issubclass(kind, tuple) else "__struct_fields__", None)
+
+
+@cache
+def _compared_fields(kind: Any) -> tuple[str, ...] | None:
+    if dataclasses.is_dataclass(kind):
+        return tuple(field.name for field in dataclasses.fields(kind) if field.compare)
+    return fields_of(kind)
+
+
+def mark_of(document: Any) -> str:
+    """The key of ``COLLECTIONS`` that wraps the items of ``document``; empty if none does."""
+    if type(document) is dict and len(document) == 1:
+        key: str = next(iter(document))
+        if key in COLLECTIONS:
+            return key
+    return ""
+
+
+def signer_keys(fields: Collection[str | int]) -> tuple[str | int, ...]:
+    """The JSON keys under which the fields with these names may stand."""
+    marked = [name + mark for name in fields if isinstance(name, str) for mark in COLLECTIONS]
+    return (*fields, *marked)

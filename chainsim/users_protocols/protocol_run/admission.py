@@ -1,0 +1,79 @@
+"""Decides whether a Byzantine node can send a message whose content a step spells out.
+
+The content is *modelled on* a true message that the attacker has sent or received. It may differ
+from that model only as a real attacker could make it differ:
+
+- The attacker may sign in its own name what the model's sender has signed.
+- Only mutable fields change, and numbers stay within the declared ranges.
+- Every signature of another validator is a copy of one that the attacker has received.
+
+``Lies`` adds the last rule, that a receiver could parse the result. The false message takes its
+labels ``round`` and ``index`` from the content.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from chainsim.users_protocols.external.values import MARK
+from consensus.declaring.external import Path, values_in
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
+
+Ranges = Mapping[str, tuple[int, int]]
+
+
+def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
+    """A JSON value in which ``liar`` signs in the place of ``author``. Certificates stay whole."""
+    if not isinstance(value, dict | list):
+        return value
+    signer_key = layout.signer_key(value)
+    if signer_key is not None and parts(value)[signer_key] != author:
+        return value
+    members = {}
+    for key, part in parts(value).items():
+        if key == signer_key:
+            members[key] = liar
+        elif isinstance(part, dict | list) and key != "@list" and not layout.entries(key, part):
+            members[key] = signed_as(part, author, liar, layout)
+        else:
+            members[key] = part
+    return members if isinstance(value, dict) else list(members.values())
+
+
+def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author: str = "") -> bool:
+    """Whether ``forged`` equals ``model`` outside the ``mutable`` paths.
+
+    A fixed field that names the ``author`` of another node's message is taken for a signature that
+    the protocol has not declared, so such a message is no model.
+    """
+    paths = list(mutable)
+    if () in paths:
+        return True
+    if not isinstance(model, dict | list):
+        return type(model) is type(forged) and model == forged and (not author or model != author)
+    if not paths and isinstance(model, list):
+        return bool(model == forged)  # a certificate may well name the author
+    if type(model) is not type(forged) or parts(model).keys() != parts(forged).keys():
+        return False
+    for key, part in parts(model).items():
+        inner = [path[1:] for path in paths if path[0] == key]
+        if not keeps_fixed_fields(part, parts(forged)[key], inner, author):
+            return False
+    return True
+
+
+def keeps_ranges(forged: Any, mutable: Mapping[str, Path], ranges: Ranges) -> bool:
+    """Whether each number is within the range that is declared for its field's name."""
+    if not ranges:
+        return True
+    fields: list[tuple[Key, Any]] = list(values_in(forged, mutable).items())
+    for holder in containers(forged):
+        fields += parts(holder).items()
+    for key, value in fields:
+        name = str(key).partition(MARK)[0]
+        if type(value) is int and name in ranges:
+            low, high = ranges[name]
+            if not low <= value <= high:
+                return False
+    return True

@@ -1,0 +1,294 @@
+"""The nodes of a run of the protocol alone, and what their actions do.
+
+``Kernel`` adds the steps that make them act.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from functools import partial
+from heapq import heappush
+from typing import Any, Final
+
+from chainsim.users_protocols.external import limits, wire
+from chainsim.users_protocols.external.rules import SharedRun
+from chainsim.users_protocols.protocol_run import journal as log
+from chainsim.users_protocols.protocol_run.judge import Judge
+from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
+from chainsim.users_protocols.protocol_run.process import Process
+from chainsim.users_protocols.protocol_run.programs.node_program import NodeProgram
+from chainsim.users_protocols.protocol_run.programs.pipe_program import PipeProgram
+from chainsim.users_protocols.protocol_run.programs.program import Effects, Program
+from consensus.declaring.external import command_of
+from scenarios.schema import Scenario, declared
+from scenarios.tables import schedule_spec as steps
+
+MAX_EVENTS: Final = 200_000
+MAX_ACTIONS: Final = 3 * limits.MAX_RECORDS
+MAX_KEPT_BYTES: Final = 2 * limits.MAX_TOTAL_BYTES
+"""A run ends after so many events, actions, or bytes of messages and claims. These limits bound the
+cost of a protocol that is busy without end, but stays within the limits of each node."""
+ACTIONS_PER_EVENT: Final = 20
+BYTES_PER_EVENT: Final = 20_000
+"""The actions, and the bytes, that cost as much as one event. Usual handlers stay far below."""
+
+Taken = tuple[type[steps.Step], int, Process, Any, int | None]
+"""A step's class, time, process, argument and ``crash_after``. A tuple is quick to make."""
+
+
+class Cluster:
+    """The state of one run. Raises ``ChildFailure``."""
+
+    def __init__(self, scenario: Scenario, byzantine: tuple[str, ...]) -> None:
+        protocol = scenario.consensus.protocol
+        self.scenario: Final = scenario
+        self.byzantine: Final = byzantine
+        self.judge: Final = Judge(scenario, byzantine)
+        self.ids: Final = self.judge.committee.ids
+        self.is_piped: Final = command_of(protocol) is not None
+        """Whether the protocol is an external command, and no ``Node`` class."""
+        self.program: Final[Program] = (
+            PipeProgram(protocol) if self.is_piped else NodeProgram(protocol)
+        )
+        self.is_ordered: Final = self.program.greeting.links == "ordered"
+        self.has_mempool: Final = "mempool" in self.program.greeting.features
+        self.now_us = 0
+        self.events = 0
+        """The number of handlers that have run."""
+        self.deliveries = 0
+        self.trial_events = 0
+        """The cost of all trials, in events. It has no effect on the run."""
+        self.actions = 0
+        """The effects of all handlers, and the copies of their messages."""
+        self.kept_bytes = 0
+        """The size of all messages and claims so far, which the run keeps to its end."""
+        self.written_bytes = 0
+        """The size of all records so far, replaced ones included."""
+        self.is_spent = False
+        """Whether the run must end, whatever its steps ask for."""
+        self.taken: Final[list[Taken]] = []
+        self.sent: Final[list[Message]] = []
+        """All messages so far, lies included."""
+        self.started_timers: Final[list[tuple[int, int, Process, str]]] = []
+        """The time, serial number, owner and name of new timers, until the caller clears them."""
+        self.known: Final[dict[str, dict[Message, None]]] = {id_: {} for id_ in byzantine}
+        """The true messages that each Byzantine validator has sent or received, oldest first."""
+        self.tokens: Final[set[str]] = set()
+        """The valid tokens: the submitted ones, and those of liars."""
+        self.log: Final[dict[int, str | None]] = {}
+        """The token of the first honest decision at each index."""
+        self.first_decisions: Final[list[tuple[Process, int]]] = []
+        """The process and the number of the step of each of those decisions."""
+        self.journal: list[log.Entry] | None = None
+        """Everything that happens, if the caller has put a list here."""
+        self._has_invariant: Final = self.program.has_invariant
+        self.timers_set = 0
+        self._instances = 0
+        # Bound methods of the cluster would keep each finished run alive in a cycle.
+        digest_of = partial(_digest_of, self.tokens)
+        self.shared: Final = SharedRun(
+            self.ids, self.log, digest_of, partial(_in_flight, self.sent), self.program.fail
+        )
+        self.processes: Final[dict[str, Process]] = {}
+        for place, name in enumerate((*self.ids, *(id_ + steps.TWIN for id_ in byzantine))):
+            id_ = name.removesuffix(steps.TWIN)
+            self.processes[name] = Process(
+                self.shared, name, id_, place, is_byzantine=id_ in byzantine
+            )
+        self.honest: Final = [it for it in self.processes.values() if not it.is_byzantine]
+
+    @property
+    def work(self) -> int:
+        """The events so far, or their equivalent if the handlers have done very much."""
+        size_bytes = self.kept_bytes + self.written_bytes
+        return max(self.events, self.actions // ACTIONS_PER_EVENT, size_bytes // BYTES_PER_EVENT)
+
+    @property
+    def seems_diskless(self) -> bool:
+        """Whether an honest node has restarted, and no node has written to its declared disk."""
+        has_restarted = any(process.boots > 1 for process in self.honest)
+        return has_restarted and not self.written_bytes and declared(self.scenario).has_disk
+
+    def drop_records(self) -> None:
+        """Empty the disks of a run that an error has ended. The error's traceback keeps the run
+        alive, and its repetition would double the memory of disks that have overflowed."""
+        for process in self.processes.values():
+            process.disk.records.clear()
+
+    def _handle(self, process: Process, effects: Effects, crash_after: int | None) -> None:
+        """Carry out a handler's effects, and all that follows at once."""
+        self.events += 1
+        if self._has_invariant:
+            self._test_invariant(process, effects)
+        if not effects and crash_after is None and not process.disk.syncs:
+            return
+        disk = process.disk
+        actions_left = -1 if crash_after is None else crash_after
+        while True:
+            self.actions += len(effects)
+            for effect in effects:
+                if actions_left == 0 or process.halted:
+                    break
+                actions_left -= 1
+                if type(effect) is Message:
+                    self._send(process, effect)
+                else:
+                    self._carry_out(process, effect)  # type: ignore[arg-type]
+            if (
+                self.events > MAX_EVENTS
+                or self.actions > MAX_ACTIONS
+                or self.kept_bytes > MAX_KEPT_BYTES
+            ):
+                self.is_spent = True
+            if actions_left == 0 or process.halted:
+                break
+            if disk.syncs and not disk.is_slow:
+                actions_left -= 1
+                effects = self._finish_sync(process)
+            elif process.loopback and not self.is_spent:
+                effects = self._loop_back(process)
+            else:
+                break
+        if crash_after is not None:
+            self._note(process, log.Crashed())
+            self._crash(process)
+            return
+        if process.halted:
+            self._crash(process)
+        if not disk.is_slow:
+            disk.decided = process.decided  # the ledger syncs its blocks by itself
+
+    def _loop_back(self, process: Process) -> Effects:
+        """Give an honest node the oldest of its messages to itself."""
+        assert process.instance is not None
+        message = process.loopback.popleft()
+        self._note(process, log.Received(message))
+        message.in_flight -= 1
+        self.deliveries += 1
+        process.count_own_event(self.now_us)
+        effects = process.instance.receive(self.now_us, message)
+        self.events += 1
+        if self._has_invariant:
+            self._test_invariant(process, effects)
+        return effects
+
+    def _test_invariant(self, process: Process, effects: Effects) -> None:
+        # A handler that has raised leaves any state behind, and its exception is the failure.
+        has_raised = bool(effects) and type(effects[-1]) is wire.Panic
+        if not (process.is_byzantine or has_raised):
+            running = [it.instance for it in self.honest if it.instance is not None]
+            self.judge.tested_invariant(self.now_us, process.id, self.program.violation(running))
+
+    def _send(self, process: Process, message: Message) -> None:
+        message.sender = process.name
+        message.id = process.id
+        message.at_us = self.now_us
+        message.step = len(self.taken) - 1
+        if message.round == UNLABELLED:
+            message.round = process.round
+        elif message.round > process.round or message.index > process.index:
+            process.round = message.round
+            process.index = message.index
+        copies = message.in_flight = len(message.to)
+        if process.is_byzantine:
+            # Its messages to itself travel like any others, so that it can hear its own lie.
+            self.known[process.id][message] = None
+        elif process.id in message.to:
+            process.loopback.append(message)
+            message.to = tuple([id_ for id_ in message.to if id_ != process.id])
+        # A Node's port has checked its receivers.
+        if self.is_piped and not all(map(process.may_send_to, message.to)):
+            return
+        for id_ in message.to if process.links else ():
+            stream = self.processes[id_].links.get(process.id)
+            if stream is not None and id_ in process.links:
+                stream.append(message)
+        self.sent.append(message)
+        if self.journal is not None and not self.judge.has_failed:
+            self.journal.append((process, message))
+        size_bytes = len(message.payload)
+        self.actions += copies
+        self.kept_bytes += size_bytes
+        process.count_sends(copies, copies * size_bytes)
+
+    def _carry_out(self, process: Process, effect: wire.Effect) -> None:
+        """Carry out any effect but a send. Comparing types is much faster than ``match``."""
+        if self.journal is not None and not self.judge.has_failed:
+            self.journal.append((process, effect))
+        if self.is_piped:
+            process.count(effect)
+        if type(effect) is wire.SetTimer:
+            self.timers_set += 1
+            due = process.timers[effect.name] = self.now_us + effect.after_us, self.timers_set
+            heappush(process.expiries, (due, effect.name))
+            self.started_timers.append((*due, process, effect.name))
+        elif type(effect) is wire.Write or type(effect) is wire.Replace:
+            process.disk.unsynced.append(effect)
+            process.disk.writes += 1
+            records = (effect.data,) if isinstance(effect, wire.Write) else effect.records
+            for record in records:
+                self.written_bytes += len(record)
+            # The disks can fill up first, so that a node which never replaces a record is named.
+            if self.written_bytes > (len(self.processes) + 1) * limits.MAX_TOTAL_BYTES:
+                self.is_spent = True
+        elif type(effect) is wire.Sync:
+            process.disk.begin_sync(effect.id, process.decided)
+        elif type(effect) is wire.Cancel:
+            process.timers.pop(effect.name, None)
+        else:
+            self._report(process, effect)
+
+    def _report(self, process: Process, effect: wire.Effect) -> None:
+        """Apply the rules to a report, and let the judge check the facts of an honest node."""
+        logged = len(self.log)
+        facts = process.report(effect)
+        if type(effect) is wire.Leader:
+            process.round = effect.term
+        elif type(effect) is wire.Claim:
+            self.kept_bytes += len(effect.value)
+        if process.is_byzantine:
+            return
+        if len(self.log) > logged:
+            self.first_decisions.append((process, len(self.taken) - 1))
+        if type(effect) is wire.Decide and (effect.token is None or effect.token in self.tokens):
+            decision = self.now_us, process.id, effect.index, effect.token, effect.digest
+            self.judge.decisions.append(decision)
+        for fact in facts:
+            self.judge.take(self.now_us, process.id, fact)
+
+    def _crash(self, process: Process) -> None:
+        if process.instance is not None:
+            if self.journal is not None:
+                process.last_state = process.instance.state()
+            process.instance.stop(self.now_us)
+            process.instance = None
+            process.timers.clear()
+            process.expiries.clear()
+            process.loopback.clear()
+            process.links.clear()
+
+    def _finish_sync(self, process: Process) -> Effects:
+        assert process.instance is not None
+        if self.is_piped:  # a Node has no handler for this event
+            self.events += 1
+            process.count_own_event(self.now_us)
+        id_ = process.disk.finish_sync()
+        if self.journal is not None:
+            self.journal.append((process, log.Synced(id_)))
+        return process.instance.synced(self.now_us, id_)
+
+    def _note(self, process: Process, event: log.Event) -> None:
+        if self.journal is not None:
+            self.journal.append((process, event))
+
+
+def _digest_of(tokens: Container[str], token: str) -> bytes | None:
+    """Stands for the digest of a batch, whose first bytes a token is."""
+    return bytes.fromhex(token) if token in tokens else None
+
+
+def _in_flight(sent: list[Message]) -> Iterator[tuple[str, int]]:
+    """The sender and size of each copy that no step has delivered, as any later step still can."""
+    for message in sent:
+        for _ in range(message.in_flight):
+            yield message.id, len(message.payload)

@@ -1,0 +1,117 @@
+"""The port of a ``Node`` in a run of the protocol alone, which passes objects and no JSON lines."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Mapping
+from functools import cache
+from typing import Any, Final, TypeGuard
+
+import msgspec
+
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.external.forging import Mutable, kind_of
+from chainsim.users_protocols.external.limits import Oversized
+from chainsim.users_protocols.external.port import (
+    INDEX_FIELDS,
+    TERM_FIELDS,
+    Port,
+    number_in,
+    validated,
+)
+from chainsim.users_protocols.external.values import MARK, fields_of
+from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
+from chainsim.users_protocols.protocol_run.programs.sharing import Packed, packed
+
+_NO_DATA: Final = msgspec.Raw(b"0")
+_examined: Final[set[Hashable]] = set()
+
+
+class ObjectPort(Port):
+    """A port whose effects stay objects, and whose broadcasts stay single actions."""
+
+    def action_of(self, effect: wire.Effect, _line: bytes) -> wire.Effect:
+        return effect
+
+    def prepared(
+        self,
+        message: object,
+        mutable: Mutable | None,
+        term: int | None,
+        index: int | None,
+        _tokens: tuple[str, ...],
+    ) -> Any:
+        payload = packed(message, self.codec, "message")
+        kind, own_term, own_index = self._labels(message, payload)
+        if term is not None or index is not None:
+            validated(wire.Send("", _NO_DATA, term, 0 if index is None else index))
+        term = own_term if term is None else term
+        index = own_index if index is None else index
+        if mutable is not None and not isinstance(mutable, str | Mapping):
+            mutable = tuple(mutable)  # it may be a generator, and is read only for a lie
+        if self._is_byzantine:
+            self._examine(message, kind, mutable)
+        round_ = term if _is_count(term) else UNLABELLED
+        return Message(payload, kind, index if _is_count(index) else 0, round_, mutable)
+
+    def _examine(self, message: object, kind: str, mutable: Mutable | None) -> None:
+        """Refuse wrong signers and mutable fields, as a full run does. That is slow, so only the
+        first message of each sort in this process is examined."""
+        sort = self._fields.signer_keys, type(message), kind, mutable is None
+        if sort not in _examined:
+            self._fields.of(self.codec.encode(message, "message"), mutable)
+            _examined.add(sort)
+
+    def _labels(self, message: Any, payload: Packed) -> tuple[str, Any, Any]:
+        """A message's kind, and the values of its fields for the round and the index."""
+        message_class: type = type(message)
+        kind, round_field, index_field = _label_fields(message_class)
+        if kind is None:  # plain data
+            document = payload.value
+            if not payload.is_document:
+                document = self.codec.encode(message, "message")
+            numbers = number_in(document, TERM_FIELDS), number_in(document, INDEX_FIELDS)
+            return kind_of(document) or "", *numbers
+        index = getattr(message, index_field) if index_field else None
+        if round_field:
+            return kind, getattr(message, round_field), index
+        # A message without a round of its own may wrap a vote or a block that has one.
+        for name in fields_of(message_class) or ():
+            part = getattr(message, name)
+            part_class: type = type(part)
+            _, round_field, inner_index = _label_fields(part_class)
+            if round_field:
+                if inner_index and not index_field:
+                    index = getattr(part, inner_index)
+                return kind, getattr(part, round_field), index
+        return kind, None, index
+
+    def send(self, to: str | Iterable[str], message: Any, *, wait: bool) -> None:
+        if self.congestion:
+            raise Oversized(self.congestion)
+        message.to = self.receivers(to)
+        if message.to:
+            self.enqueue(message, message.payload.size_bytes * len(message.to), wait)
+
+    def store(self, record: object, *, replace: bool) -> None:
+        data: Any = packed(record, self.codec, "record")
+        write = wire.Replace((data,)) if replace else wire.Write(data)
+        self.usage.add(write)
+        self.enqueue(write, data.size_bytes, False)
+        self.needs_sync = True
+
+
+@cache
+def _label_fields(kind: Any) -> tuple[str | None, str, str]:
+    """The kind of the messages of a class, and its fields for their round and index, if any."""
+    names = fields_of(kind)
+    if names is None:
+        return None, "", ""
+    return (
+        kind_of({MARK: kind.__name__}),
+        next((name for name in TERM_FIELDS if name in names), ""),
+        next((name for name in INDEX_FIELDS if name in names), ""),
+    )
+
+
+def _is_count(value: object) -> TypeGuard[int]:
+    return type(value) is int and 0 <= value < 1 << 53

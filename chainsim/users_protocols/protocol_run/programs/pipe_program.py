@@ -1,0 +1,114 @@
+"""Serves a run of the protocol alone from a child process, through the pipe."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, Final, NoReturn
+
+import msgspec
+
+from chainsim.users_protocols.external import commands, wire
+from chainsim.users_protocols.external.child import Child
+from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
+from chainsim.users_protocols.protocol_run.programs.program import Effects
+from consensus.declaring.external import Path
+from nodes.byzantine.forging.signed_parts import Layout
+
+
+class PipeProgram:
+    """Implements ``Program``. Payloads and records are JSON texts."""
+
+    has_invariant: Final = False
+
+    def __init__(self, protocol: str) -> None:
+        self._child: Final = commands.acquire(protocol)
+        self.greeting: Final = self._child.greeting
+
+    @contextmanager
+    def running(self, _progress: Callable[[], int]) -> Iterator[None]:
+        try:
+            yield
+        finally:
+            commands.release(self._child)
+
+    def new_instance(self) -> PipeInstance:
+        return PipeInstance(self._child)
+
+    def violation(self, _honest: Sequence[Any]) -> str:
+        return ""
+
+    def fail(self, kind: str, what: str, node: str) -> NoReturn:
+        self._child.fail(kind, f"at node {node} {what}")
+
+    def document(self, payload: msgspec.Raw) -> Any:
+        return msgspec.json.decode(payload)
+
+    def payload(self, data: bytes) -> msgspec.Raw:
+        return msgspec.Raw(data)
+
+    def mutable(
+        self, message: Message, _document: Any, _layout: Layout, _sender: str
+    ) -> Mapping[str, Path]:
+        return message.mutable or {}  # type: ignore[return-value]
+
+    def grammar(self, _layout: Layout, _tokens: Container[str]) -> None:
+        return None
+
+
+class PipeInstance:
+    """Implements ``Instance``."""
+
+    refuse_sends: Final = None
+
+    def __init__(self, child: Child) -> None:
+        self._child: Final = child
+        self._number = 0
+
+    def boot(self, boot: wire.Boot) -> Effects:
+        self._number = boot.instance
+        return self._ask(boot)
+
+    def receive(self, now_us: int, message: Message) -> Effects:
+        return self._ask(wire.Receive(self._number, now_us, message.id, message.payload))
+
+    def timer(self, now_us: int, name: str) -> Effects:
+        return self._ask(wire.Timer(self._number, now_us, name))
+
+    def submit(self, now_us: int, token: str) -> Effects:
+        return self._ask(wire.Submit(self._number, now_us, token))
+
+    def synced(self, now_us: int, id_: int) -> Effects:
+        return self._ask(wire.Synced(self._number, now_us, id_))
+
+    def link(self, now_us: int, peer: str, up: bool) -> Effects:
+        return self._ask(wire.Link(self._number, now_us, peer, up))
+
+    def stop(self, now_us: int) -> None:
+        self._ask(wire.Stop(self._number, now_us))
+
+    def state(self) -> dict[str, Any]:
+        return {}
+
+    def _ask(self, event: wire.Event) -> Effects:
+        answer = self._child.exchange(wire.ENCODER.encode(event))
+        if answer == b"[]":
+            return ()
+        effects: list[wire.Effect | Message] = []
+        for effect in self._child.decode(wire.EFFECTS, answer):
+            if type(effect) is not wire.Send:
+                effects.append(effect)
+                continue
+            last = effects[-1] if effects else None
+            if type(last) is not Message or not _continues(last, effect):
+                round_ = UNLABELLED if effect.term is None else effect.term
+                last = Message(effect.data, effect.kind or "", effect.index, round_, effect.mutable)
+                effects.append(last)
+            last.to += (effect.to,)
+        return effects
+
+
+def _continues(broadcast: Message, send: wire.Send) -> bool:
+    """Whether a send repeats the previous one for a further receiver."""
+    is_alike = send.data == broadcast.payload and send.mutable == broadcast.mutable
+    return is_alike and (send.kind or "") == broadcast.kind and send.to not in broadcast.to

@@ -1,0 +1,88 @@
+"""Runs a scenario that has a ``[schedule]``.
+
+Disks, tokens, links, forged messages and the limits of a node follow the same rules as in a full
+run, except that the sizes of small messages are estimated.
+
+The commands for runs accept a scenario with a ``[schedule]``, with these differences:
+
+- ``replay --timeline`` prints the account. With a filter or ``--all`` it lists events, as for any
+  other run, and so does ``report --format perfetto``.
+- ``export``, charts and the ledger's tables of a ``Run`` are empty, with a note.
+- ``run --vary`` repeats the steps with each value.
+- ``when`` keeps the steps up to each moment, and the search generates the later ones.
+- ``explore``, ``costs`` and ``cluster(scenario=)`` use its network with the workload of
+  ``explore-protocol``, and leave out the steps.
+- ``--live`` is refused.
+"""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import Final, NamedTuple
+
+from chainsim.results.values.schedule import UnknownName
+from chainsim.users_protocols.external import ChildFailure
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.replay import Recovery, Replay
+from chainsim.users_protocols.protocol_run.turns import TimedJournal
+from consensus.errors import IncomparableClaims
+from scenarios.schema import Scenario
+
+PROTOCOL_ERRORS: Final = (ChildFailure, IncomparableClaims)
+"""The exceptions by which an error of the protocol ends a run."""
+
+
+class Finished(NamedTuple):
+    """A run that is over."""
+
+    kernel: Kernel
+    error: Exception | None = None
+    skipped: tuple[int, ...] = ()
+    """The places of the impossible steps."""
+    has_decided: bool = False
+    """Whether the healthy network after the steps has decided."""
+    unknown_names: tuple[UnknownName, ...] = ()
+    first_healthy_step: int = 0
+    """The number of the scenario's steps that were taken. Later ones are the healthy network's."""
+    account_length: int | None = None
+    """The number of the journal's entries that the account covers; None for all."""
+
+    @property
+    def digest(self) -> str:
+        """A hash of the run's decisions, its length and the time of its end."""
+        kernel = self.kernel
+        skipped = len(self.skipped)
+        facts = kernel.events, kernel.now_us, len(kernel.sent), skipped, kernel.judge.decisions
+        return sha256(repr(facts).encode()).hexdigest()
+
+
+def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = False) -> Finished:
+    """Take the scenario's steps. If they violate nothing and the run ``recovers``, go on over a
+    healthy network. ``is_told`` keeps the kernel's journal."""
+    assert scenario.schedule is not None
+    kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
+    kernel.journal = TimedJournal(kernel) if is_told else None
+    replay = Replay(kernel)
+    error, has_decided, account_length, taken = None, False, None, None
+    try:
+        with kernel.program.running(lambda: kernel.events):
+            kernel.start()
+            replay.take_all(scenario.schedule.steps)
+            if recovers and not kernel.judge.has_failed:
+                taken, entries = len(kernel.taken), len(kernel.journal or ())
+                has_decided = Recovery(kernel).decides()
+                if not kernel.judge.has_failed:  # a healthy end needs no telling
+                    account_length = entries
+    except PROTOCOL_ERRORS as raised:
+        error = raised
+        kernel.drop_records()
+    has_passed = error is None and not kernel.judge.has_failed
+    return Finished(
+        kernel,
+        error,
+        skipped=tuple(replay.skipped),
+        has_decided=has_decided,
+        unknown_names=replay.unknown_names(scenario.schedule.steps) if has_passed else (),
+        first_healthy_step=len(kernel.taken) if taken is None else taken,
+        account_length=account_length,
+    )

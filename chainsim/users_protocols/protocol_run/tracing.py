@@ -1,0 +1,99 @@
+"""Derives the trace of a finished run of the protocol alone from its kernel's journal.
+
+The records are those of a full run of a user's protocol, so that the timeline, Perfetto and the
+figures need no code of their own. The decision at index n counts as block n, without hashes.
+A twin is a node of its own, such as ``n1'``.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.simulation.status import MessageCounts
+from chainsim.support.text.foreign import harmless
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import (
+    Executed,
+    Handled,
+    NodeChanged,
+    Reached,
+    Signed,
+    TimerExpired,
+    Violation,
+)
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.external.rules import COMMITTED, NodeRules
+from chainsim.users_protocols.protocol_run import journal
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.routes import Routes, type_of
+from chainsim.users_protocols.protocol_run.run import Finished
+from chainsim.users_protocols.protocol_run.traffic import Traffic
+from chainsim.users_protocols.protocol_run.turns import Turn, turns_of
+from consensus.declaring.external import NOTE
+from consensus.effects import Milestone
+
+
+def trace(finished: Finished, recorder: Recorder) -> MessageCounts:
+    """Pass the records of a run that ``is_told`` to the recorder, in the order of their times.
+    Return the numbers of its messages, which the recorder may not have asked for."""
+    kernel = finished.kernel
+    turns = turns_of(kernel)
+    routes = Routes(turns, finished.first_healthy_step)
+    milestones = _Milestones(kernel, recorder)
+    # Messages are most of the work, and only the timeline and the report need their contents.
+    needs_traffic = recorder.messages or recorder.has_subscribers(Handled)
+    traffic = Traffic(kernel, routes, recorder) if needs_traffic else None
+    for turn in turns:
+        milestones.of_event(turn)
+        if traffic is not None:
+            traffic.of_turn(turn)
+        for action in turn.actions:
+            milestones.of_action(turn, action)
+    for check in kernel.judge.results():
+        for finding in check.findings:
+            recorder.note(Violation(finding.at_us, finding.node, check.name, finding.what))
+    return routes.counts()
+
+
+class _Milestones:
+    """Records the boots, crashes, timers, sends, elections and decisions of a run."""
+
+    def __init__(self, kernel: Kernel, recorder: Recorder) -> None:
+        self._kernel: Final = kernel
+        self._recorder: Final = recorder
+        self._running: Final[dict[str, NodeRules]] = {}
+        """For each process that is up, the rules that turn its reports into milestones."""
+
+    def of_event(self, turn: Turn) -> None:
+        node, event = turn.process.name, turn.event
+        if isinstance(event, journal.Booted):
+            # The run is over, so a breach must not fail it again; that of a Byzantine node doesn't.
+            rules = NodeRules(self._kernel.shared, turn.process.id, is_byzantine=True)
+            rules.begin(event.boot, self._kernel.program.greeting, lambda _reason: None)
+            self._running[node] = rules
+            self._recorder.record(NodeChanged(turn.at_us, node, "up"))
+        elif isinstance(event, journal.Crashed | journal.Restarted) and node in self._running:
+            del self._running[node]
+            self._recorder.record(NodeChanged(turn.at_us, node, "down"))
+        elif isinstance(event, journal.Expired):
+            self._recorder.record(TimerExpired(turn.at_us, node, event.timer))
+
+    def of_action(self, turn: Turn, action: Message | wire.Effect) -> None:
+        at_us, node = turn.at_us, turn.process.name
+        record, rules = self._recorder.record, self._running[node]
+        if isinstance(action, Message):
+            if action.to:  # a message to the node itself is never signed
+                record(Signed(at_us, node, type_of(action), 0, action.round, action.index, b""))
+            return
+        if isinstance(action, wire.Note):
+            note = Reached(at_us, node, NOTE, rules.term, 0, b"", harmless(action.text))
+            self._recorder.note(note)
+            return
+        height = rules.decided
+        for fact in rules.report(action):
+            assert isinstance(fact, Milestone)  # the rules ignore the claims of a Byzantine node
+            index, digest = fact.sequence, fact.digest
+            record(Reached(at_us, node, fact.event, fact.view, index, digest, fact.cause))
+            if fact.event == COMMITTED and index > height:
+                record(Executed(at_us, node, index, b"", b"", b"", digest, 0, replayed=False))

@@ -1,0 +1,121 @@
+"""The detailed records of a run of the protocol alone: its messages, and what each node handled."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Handled, MessageMoved
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.external.session import Exchange
+from chainsim.users_protocols.protocol_run import journal
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.routes import NO_STEP, Routes
+from chainsim.users_protocols.protocol_run.turns import Turn
+from consensus.declaring.external import Packet, packet_type
+from consensus.effects import Effect, Send
+from consensus.events import Receive
+
+
+class _Flight(NamedTuple):
+    """A message on its way to one process."""
+
+    number: int
+    packet: Packet
+
+
+class Traffic:
+    """Emits the ``MessageMoved`` and ``Handled`` records of a run's turns."""
+
+    def __init__(self, kernel: Kernel, routes: Routes, recorder: Recorder) -> None:
+        self._program: Final = kernel.program
+        self._is_node: Final = not kernel.is_piped
+        self._routes: Final = routes
+        self._recorder: Final = recorder
+        self._flights: Final[dict[tuple[Message, str], _Flight]] = {}
+
+    def of_turn(self, turn: Turn) -> None:
+        """Emit the records of the next turn."""
+        copies = list(self._routes.copies(turn))
+        flights = [self._flight(message, receiver) for message, receiver in copies]
+        if isinstance(turn.event, journal.Handled):
+            self._of_handler(turn, turn.event, flights)
+        for (message, receiver), flight in zip(copies, flights, strict=True):
+            self._moved(turn, "sent", receiver, flight)
+            if self._routes.is_lost(turn, message, receiver):
+                self._moved(turn, "dropped", receiver, flight, NO_STEP)
+
+    def _of_handler(self, turn: Turn, event: journal.Handled, leaving: list[_Flight]) -> None:
+        name, arrival = turn.process.name, None
+        if isinstance(event, journal.Received) and (event.message, name) in self._flights:
+            flight = self._flights[event.message, name]
+            self._moved(turn, "delivered", event.message.sender, flight)
+            arrival = Receive(turn.at_us, flight.packet)
+        answer = [line for action in turn.actions for line in self._lines(action)]
+        deferred = 0 if self._is_node else None  # ``turns_of`` has moved what a sync released
+        exchange: Exchange = self._line(turn, event), answer, "", deferred
+        sends: list[Effect] = [Send(flight.packet.to, flight.packet) for flight in leaving]
+        self._recorder.detail(Handled(turn.at_us, name, False, arrival, sends, (exchange,)))
+
+    def _flight(self, message: Message, receiver: str) -> _Flight:
+        kind = packet_type(message.kind)
+        data = self._json(message.payload)
+        packet = kind(b"", 0, message.sender, receiver, message.round, message.index, bytes(data))
+        flight = self._flights[message, receiver] = _Flight(len(self._flights) + 1, packet)
+        return flight
+
+    def _moved(self, turn: Turn, what: str, peer: str, flight: _Flight, cause: str = "") -> None:
+        packet = flight.packet
+        self._recorder.message(
+            MessageMoved(
+                at_us=turn.at_us,
+                node=turn.process.name,
+                what=what,
+                type=packet.KIND or packet.TYPE,
+                peer=peer,
+                view=packet.view,
+                sequence=packet.sequence,
+                size=len(packet.data),
+                cause=cause,
+                flight=flight.number,
+                message=packet,
+            )
+        )
+
+    def _line(self, turn: Turn, event: journal.Handled) -> wire.Event:
+        """An event as a line of the pipe protocol. No reader needs the number of the instance."""
+        match event:
+            case journal.Booted(boot):
+                return replace(boot, disk=tuple(map(self._json, boot.disk)))
+            case journal.Synced(id_):
+                return wire.Synced(0, turn.at_us, id_)
+            case journal.Received(message):
+                return wire.Receive(0, turn.at_us, message.sender, self._json(message.payload))
+            case journal.Expired(timer):
+                return wire.Timer(0, turn.at_us, timer)
+            case journal.Offered(token):
+                return wire.Submit(0, turn.at_us, token)
+            case journal.LinkChanged(peer, up):
+                return wire.Link(0, turn.at_us, peer, up)
+
+    def _lines(self, action: Message | wire.Effect) -> list[wire.Effect]:
+        """An action as lines of the pipe protocol, whose messages and records are JSON texts."""
+        if isinstance(action, Message):
+            data = self._json(action.payload)
+            term = action.round if action.is_labelled else None
+            return [
+                wire.Send(receiver, data, term, action.index, kind=action.kind)
+                for receiver in self._routes.receivers(action)
+            ]
+        if isinstance(action, wire.Write):
+            return [wire.Write(self._json(action.data))]
+        if isinstance(action, wire.Replace):
+            return [wire.Replace(tuple(map(self._json, action.records)))]
+        return [action]
+
+    def _json(self, payload: Any) -> msgspec.Raw:
+        return msgspec.Raw(msgspec.json.encode(self._program.document(payload)))

@@ -1,0 +1,69 @@
+"""Adds times to a kernel's journal, and groups its entries into the turns of the nodes."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.protocol_run import journal
+from chainsim.users_protocols.protocol_run.kernel import Kernel
+from chainsim.users_protocols.protocol_run.messages import Message
+from chainsim.users_protocols.protocol_run.process import Process
+
+
+class Turn(NamedTuple):
+    """An event at a process, with the actions by which the process has answered it."""
+
+    at_us: int
+    step: int
+    """The place of the kernel's step that the event belongs to; -1 for the first boots."""
+    process: Process
+    event: journal.Event
+    actions: list[Message | wire.Effect]
+
+
+class TimedJournal(list[journal.Entry]):
+    """A journal that notes the time and the step of each entry, so that the kernel need not."""
+
+    def __init__(self, kernel: Kernel) -> None:
+        super().__init__()
+        self._kernel: Final = kernel
+        self._stamps: Final[list[tuple[int, int]]] = []
+
+    def append(self, entry: journal.Entry) -> None:
+        super().append(entry)
+        # The step of a violation may still have events, but their actions are no longer noted.
+        if not self._kernel.judge.has_failed:
+            self._stamps.append((self._kernel.now_us, len(self._kernel.taken) - 1))
+
+    def turns(self) -> list[Turn]:
+        """The turns up to the first violation, in the order of their times.
+
+        Steps at different nodes need not be listed in that order, because each node has its own
+        clock. Sorting keeps the order of each node's turns, and of each send and its arrivals.
+        """
+        turns = []
+        answering: dict[Process, Turn] = {}
+        for (at_us, step), (process, event) in zip(self._stamps, self, strict=False):
+            if isinstance(event, journal.Event):
+                turns.append(Turn(at_us, step, process, event, []))
+                if isinstance(event, journal.Handled):
+                    answering[process] = turns[-1]
+            else:
+                answering[process].actions.append(event)
+        return sorted(turns, key=lambda turn: turn.at_us)
+
+
+def turns_of(kernel: Kernel) -> list[Turn]:
+    """The turns of a run whose kernel has kept a ``TimedJournal``."""
+    assert isinstance(kernel.journal, TimedJournal)
+    turns = kernel.journal.turns()
+    if not kernel.is_piped:
+        # A Node has no handler for a sync, which only releases the actions of earlier handlers.
+        # If the disk isn't slow, they are those of the handler just before, in the same step.
+        for handler, turn in pairwise(turns):
+            if isinstance(turn.event, journal.Synced) and turn.step == handler.step:
+                handler.actions.extend(turn.actions)
+                turn.actions.clear()
+    return turns

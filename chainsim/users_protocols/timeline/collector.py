@@ -1,0 +1,252 @@
+"""Builds the timeline of a run from its trace records.
+
+``Handled`` says what a protocol did, and ``MessageMoved`` what really travelled. A message that the
+protocol sent and the network never saw is "not sent"; one that only the network saw is "altered".
+"""
+
+from __future__ import annotations
+
+import gzip
+from collections import defaultdict, deque
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.support.output_files import write_file
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import (
+    Executed,
+    FaultChanged,
+    Handled,
+    Installed,
+    MessageMoved,
+    NodeChanged,
+    Persisted,
+)
+from chainsim.users_protocols.external import wire
+from chainsim.users_protocols.timeline import steps
+from chainsim.users_protocols.timeline.steps import ALTERED, UNSENT, Item, Timeline, TimelineStep
+from consensus.declaring.external import Packet
+from consensus.events import Receive
+from consensus.messages import Message, Reply, Request
+
+MAX_SIZE: Final = 1 << 24
+"""The limit on the characters of a timeline, where each item counts ``ITEM_SIZE`` extra."""
+ITEM_SIZE: Final = 64
+WAITING: Final = 4096
+"""The number of messages that are remembered on one link, before and after the network."""
+LARGE_PACKET_BYTES: Final = 4096
+
+Sending = tuple[TimelineStep, Item]
+Waiting = deque[tuple[object, Sending]]
+"""The ``_identity`` of each message, with its send."""
+
+
+class Collector:
+    """Builds a run's timeline. When full, it drops the older half, or stops if ``has_enough``."""
+
+    def __init__(self) -> None:
+        self.timeline: Final = Timeline(format=2)
+        self.has_enough: Callable[[int], bool] = lambda _at_us: False
+        """Whether the steps up to a time include those that are wanted."""
+        self._size = 0
+        self._last: Final[dict[str, TimelineStep]] = {}
+        """The last step of each validator."""
+        self._leaving: Final[dict[tuple[str, str], Waiting]] = defaultdict(_waiting)
+        self._flights: dict[int, Sending] = {}
+        self._arrived: Final[dict[str, Waiting]] = defaultdict(_waiting)
+        self._awaited: Final[dict[tuple[str, str], deque[Sending]]] = defaultdict(deque)
+        """By lane and type: the syncs, and the messages to itself, that await their events."""
+        self._is_node = False
+        """Whether the protocol is a ``Node`` class."""
+        self._deferring: Final[dict[str, deque[TimelineStep]]] = defaultdict(deque)
+        """By lane: for each effect of a ``Node`` that waits for a sync, the step of its handler."""
+
+    def listen(self, recorder: Recorder) -> None:
+        """Subscribe to the trace, also after the measured run. Call this before ``build``."""
+        recorder.after_seal = self.listen
+        recorder.subscribe(Handled, self._on_handled)
+        recorder.subscribe(MessageMoved, self._on_moved)
+        recorder.subscribe(Executed, self._on_block)
+        recorder.subscribe(Installed, self._on_block)
+        for kind in (FaultChanged, NodeChanged, Persisted):
+            recorder.subscribe(kind, self._on_change)
+
+    def save(self, path: Path) -> None:
+        """Write the timeline, unless it is empty. Raises ``OSError``."""
+        if self.timeline.steps:
+            write_file(path, gzip.compress(msgspec.json.encode(self.timeline), 3, mtime=0))
+
+    def _add(self, at_us: int, lane: str, event: Item, effects: list[Item]) -> TimelineStep:
+        kept = self.timeline.steps
+        if self._size > MAX_SIZE and not self.timeline.is_cut:
+            self.timeline.is_cut = self.has_enough(at_us)
+            if not self.timeline.is_cut:
+                del kept[: len(kept) // 2]
+                self._size = sum(map(_size, kept))
+                self._flights = dict(list(self._flights.items())[-WAITING:])
+        last = kept[-1] if kept else TimelineStep(0, 0, "", event)
+        step = TimelineStep(last.number + 1, max(at_us, last.at_us), lane, event, effects)
+        if not self.timeline.is_cut:
+            kept.append(step)
+            self._size += _size(step)
+        return step
+
+    def _on_block(self, record: Executed | Installed) -> None:
+        if record.node in self._last and not self.timeline.is_cut:
+            self._last[record.node].height = record.sequence
+
+    def _on_change(self, record: FaultChanged | NodeChanged | Persisted) -> None:
+        if isinstance(record, FaultChanged):
+            what = "begins" if record.active else "ends"
+            verb = " without" if record.kind == "stage" else ":"
+            text = f"{record.kind}{verb} {', '.join(record.nodes)}" if record.nodes else record.kind
+            self._add(record.at_us, "", Item(what, text, index=record.index), [])
+        elif isinstance(record, NodeChanged):
+            if record.node in self._last and record.state != "up":
+                self._add(record.at_us, record.node, Item(record.state), [])
+        elif writes := self._awaited.pop((record.node, "write"), None):
+            self._add(record.at_us, record.node, Item("synced"), []).cause = writes[0][0].number
+
+    def _on_handled(self, record: Handled) -> None:
+        if self.timeline.is_cut:
+            return
+        event, node = record.event, record.node
+        message = event.message if isinstance(event, Receive) else None
+        arrival = None
+        if message is not None and not isinstance(message, Request):
+            arrival = _find(self._arrived[node], message)
+        sends = [send for effect in record.effects for send in steps.sends_of(effect)]
+        if record.exchanges is not None:
+            self._on_exchanges(record, arrival, sends)
+        elif event is not None:
+            effects = [item for effect in record.effects for item in steps.of_effect(effect)]
+            items = [item for item in effects if item.peer]
+            if isinstance(message, Request) and not effects:
+                return
+            step = self._add(record.at_us, record.lane, steps.of_event(event), effects)
+            self._last[node] = step
+            if arrival is not None:
+                step.cause, step.event.peer = arrival[0].number, arrival[0].lane
+                step.event.fate = _fate_on_arrival(arrival)
+            for (to, sent), item in zip(sends, items, strict=True):
+                item.fate = UNSENT
+                self._leaving[node, to].append((_identity(sent), (step, item)))
+            if step.has("write"):
+                self._awaited[record.lane, "write"].append((step, step.event))
+
+    def _on_exchanges(
+        self, record: Handled, arrival: Sending | None, sends: list[tuple[str, Message]]
+    ) -> None:
+        """Add a step for each event that an external protocol answered."""
+        node, lane = record.node, record.lane
+        for event, answer, stderr, deferred in record.exchanges or ():
+            if isinstance(event, wire.Stop) and not stderr:
+                continue
+            self._is_node = deferred is not None
+            lines = map(steps.in_python, (event, *answer)) if self._is_node else (event, *answer)
+            heading, *items = (steps.of_line(line, node) for line in lines)
+            logged = [Item("stderr", line) for line in stderr.splitlines()]
+            step = self._add(record.at_us, lane, heading, logged + items)
+            self._last[node] = step
+            self._find_cause(step, node, arrival)
+            self._deferring[lane].extend([step] * (deferred or 0))
+            for effect, sending in zip(answer, self._attribute(step, items), strict=True):
+                _, item = sending
+                packet = _take(sends, effect) if isinstance(effect, wire.Send) else None
+                if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):
+                    self._awaited[lane, "receive" if item.peer else "synced"].append(sending)
+                elif isinstance(effect, wire.Send):
+                    item.fate = UNSENT
+                    if packet is not None:
+                        self._leaving[node, effect.to].append((_identity(packet), sending))
+
+    def _find_cause(self, step: TimelineStep, node: str, arrival: Sending | None) -> None:
+        """Link an external protocol's step to the one that sent its message or began its sync."""
+        event = step.event
+        awaited = self._awaited[step.lane, event.what]
+        if event.what == "boot":
+            self._awaited[step.lane, "synced"].clear()
+            self._awaited[step.lane, "receive"].clear()
+            self._deferring[step.lane].clear()
+        elif event.what == "synced" and awaited:
+            step.cause = awaited.popleft()[0].number
+        elif event.what == "receive":
+            is_local = arrival is None and event.peer == node and awaited
+            origin = awaited.popleft() if is_local else arrival
+            if origin is not None:
+                step.cause = origin[0].number
+                step.event = replace(origin[1], what="receive", peer=origin[0].lane)
+                step.event.fate = _fate_on_arrival(origin)
+
+    def _attribute(self, step: TimelineStep, items: list[Item]) -> list[Sending]:
+        """Pair the effects of a step with the steps that chose them.
+
+        A ``Node`` has no handler for a sync, which only releases the effects of earlier handlers.
+        They move to those steps, so that a decision stands under the message that led to it. In a
+        run of the protocol alone, the handlers behind a slow disk's sync are unknown.
+        """
+        if not self._deferring[step.lane] or step.event.what != "synced":
+            return [(step, item) for item in items]
+        step.effects = []
+        pairs = [(self._deferring[step.lane].popleft(), item) for item in items]
+        for handler, item in pairs:
+            item.synced_us = step.at_us
+            handler.effects.append(item)
+        return pairs
+
+    def _on_moved(self, record: MessageMoved) -> None:
+        message, node = record.message, record.node
+        if message is None or isinstance(message, Request | Reply) or self.timeline.is_cut:
+            return
+        if record.what == "delivered":
+            if sending := self._flights.get(record.flight):
+                self._arrived[node].append((_identity(message), sending))
+        elif record.what == "dropped":
+            if sending := self._flights.get(record.flight):
+                sending[1].fate = f"{sending[1].fate}, lost: {record.cause}".removeprefix(", ")
+        elif (sending := _find(self._leaving[node, record.peer], message, UNSENT)) is not None:
+            sending[1].fate, self._flights[record.flight] = "", sending
+        elif node in self._last:
+            item = steps.of_message("send", record.peer, message, is_node=self._is_node)
+            item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
+            self._last[node].effects.append(item)
+
+
+def _waiting() -> Waiting:
+    return deque(maxlen=WAITING)
+
+
+def _fate_on_arrival(sending: Sending) -> str:
+    """The mark of a received message, which omits the loss of any other copy."""
+    return ALTERED if sending[1].fate.startswith(ALTERED) else ""
+
+
+def _identity(message: Message) -> object:
+    """An object that stands for ``message``. Thousands of large packets would fill the memory
+    long after their delivery, so only the signature of such a packet is remembered."""
+    if isinstance(message, Packet) and len(message.data) > LARGE_PACKET_BYTES:
+        return message.signature or message  # in a run of the protocol alone, none is signed
+    return message
+
+
+def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:
+    """Find the latest send of ``message`` by identity, since other nodes may send equal ones."""
+    identity = _identity(message)
+    found = (sending for it, sending in reversed(waiting) if it is identity)
+    return next((sending for sending in found if fate in sending[1].fate), None)
+
+
+def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
+    """Remove and return the packet that carries a ``send`` unchanged."""
+    for place, (to, it) in enumerate(sends):
+        if to == send.to and isinstance(it, Packet) and it.data == bytes(send.data):
+            return sends.pop(place)[1]
+    return None
+
+
+def _size(step: TimelineStep) -> int:
+    return sum(ITEM_SIZE + len(item.text) for item in step.items)

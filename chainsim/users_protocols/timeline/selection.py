@@ -1,0 +1,280 @@
+"""Picks the steps of a timeline that explain a violation, or that the user asks for."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
+from typing import Final
+
+import msgspec
+
+from chainsim.results.values.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
+from chainsim.users_protocols.timeline import causes
+from chainsim.users_protocols.timeline.steps import (
+    CHANGES,
+    LEADERSHIP,
+    OUTAGES,
+    Item,
+    Timeline,
+    TimelineStep,
+)
+from consensus.claims import QUORUM_RULES
+
+MAX_SHOWN: Final = 400
+"""The limit on the steps that are shown, unless all are asked for."""
+MAX_FAULTS: Final = 4
+"""The number of faults whose beginning and end the short timeline shows."""
+REPEATS: Final = 2
+"""Maximum number of similar steps, such as heartbeats, that a timeline shows for one node between
+two changes of its state."""
+
+
+class Filter(msgspec.Struct, frozen=True):
+    """The user's choice of timeline steps to show; a field that is None or empty allows all."""
+
+    nodes: tuple[str, ...] = ()
+    index: int | None = None
+    since_us: int | None = None
+    until_us: int | None = None
+    everything: bool = False
+
+    def admits(self, step: TimelineStep) -> bool:
+        """Whether a step lies in the chosen period, and is a fault or belongs to a chosen node."""
+        is_at_node = not self.nodes or not {step.lane, step.lane.rstrip("'")}.isdisjoint(self.nodes)
+        is_late = self.until_us is not None and step.at_us > self.until_us
+        return (is_at_node or not step.lane) and step.at_us >= (self.since_us or 0) and not is_late
+
+
+def brief(
+    steps: list[TimelineStep],
+    ends: list[TimelineStep],
+    summary: RunSummary | None,
+    fits: Callable[[list[TimelineStep]], bool],
+) -> tuple[list[TimelineStep], str]:
+    """Select the steps that best explain the first violation, as many as ``fits`` accepts. Return
+    them with a description. ``ends`` are the violating steps, from ``conflict``."""
+    violation = summary.first_violation if summary else None
+    faults = summary.faults if summary else ()
+    honest = honest_steps(steps, summary) or steps
+    if ends or violation is None:
+        groups = causes.behind(honest, ends, violation.height if violation else 0)
+        what = "✗ with its votes and nearest causes"
+    else:
+        stall, index = _stall(honest, violation)
+        groups = causes.during_stall(stall, index, violation.node)
+        when = f"while index {index} stays undecided" if violation.stall else "before the violation"
+        what = f"the last decision, and the latest events {when}"
+    chosen: dict[int, TimelineStep] = {}
+    shown: list[TimelineStep] = []
+    for group in groups:
+        chosen |= {step.number: step for step in group}
+        period = [chosen[number] for number in sorted(chosen)]
+        more = sorted(period + _faults(steps, period, faults), key=lambda step: step.number)
+        if shown and not fits(more) and all(end in shown for end in ends):
+            break
+        shown = more
+    return shown, what
+
+
+def _faults(
+    steps: list[TimelineStep], shown: list[TimelineStep], faults: Sequence[FaultLine]
+) -> list[TimelineStep]:
+    """The steps that start or end the latest faults that were active during the ``shown`` steps."""
+    lanes = {step.lane for step in steps}
+    active = [
+        (not fault.hostile, -fault.from_us, fault.index)
+        for fault in faults
+        if any(fault.from_us <= it.at_us <= (fault.until_us or it.at_us) for it in shown)
+        and not (fault.nothing or (fault.nodes and lanes.isdisjoint(fault.nodes)))
+    ]
+    indexes = {index for *_, index in sorted(active)[:MAX_FAULTS]}
+    changes = {
+        (step.event.index, step.event.what): step
+        for step in steps
+        if not step.lane and step.event.index in indexes and step.at_us <= shown[-1].at_us
+    }
+    return [*changes.values()]
+
+
+def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
+    """The steps of the validators that are never Byzantine."""
+    hostile = {"", *(summary.byzantine if summary else ())}
+    return [step for step in steps if step.lane.rstrip("'") not in hostile]
+
+
+def until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
+    """The steps up to the time at which a stall was reported or diagnosed, whichever is later."""
+    until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
+    return [step for step in steps if step.at_us <= until_us] or steps[:1]
+
+
+def _stall(steps: list[TimelineStep], violation: FirstViolation) -> tuple[list[TimelineStep], int]:
+    """The steps from the last decision to the violation, and the next index to decide.
+
+    If the violation names a validator, only its decisions count: the others may be going on.
+    """
+    before = until_stall(steps, violation)
+    own = [step for step in before if step.lane == violation.node] or before
+    index = max(step.height for step in own)
+    reached = (
+        step
+        for step in own
+        if step.height == index
+        or any(it.what == "decide" and it.index == index for it in step.effects)
+    )
+    start = next(reached)
+    return before[before.index(start) :], index + 1
+
+
+def select(
+    steps: list[TimelineStep],
+    ends: list[TimelineStep],
+    violation: FirstViolation | None,
+    wanted: Filter,
+) -> tuple[list[TimelineStep], str]:
+    """The steps that the user asks for, and a description of them."""
+    shown, what = steps, "all events"
+    is_default = wanted == Filter(wanted.nodes)
+    if wanted.index is not None:
+        shown, what = concerning(steps, wanted.index), f"index {wanted.index} and elections"
+    elif is_default and ends:
+        last = max(end.number for end in ends)
+        shown, what = [step for step in steps if step.number <= last], "all events up to ✗"
+    elif is_default and violation is not None:
+        start = _stall(steps, violation)[0][0].number
+        shown = [it for it in steps if it.number >= start or it.has(*OUTAGES, *LEADERSHIP)]
+        what = "faults, elections, and all since the last decision before the violation"
+    shown = [*filter(wanted.admits, shown)]
+    if wanted.nodes:
+        what += f" at {', '.join(wanted.nodes)}"
+    if wanted.since_us is not None or wanted.until_us is not None:
+        what += " in the period"
+    if wanted.everything:
+        return shown, what
+    kept = {step.number for step in folded(shown)}
+    kept |= {step.number for step in shown if step in ends}
+    # A step that changes something is shown with the step that sent its message.
+    kept |= {step.cause for step in shown if step.number in kept and step.has(*CHANGES)}
+    shown = [it for it in steps if it.number in kept and wanted.admits(it)]
+    what += ", without repetition"
+    if len(shown) <= MAX_SHOWN:
+        return shown, what
+    if ends and wanted.since_us is None:
+        return shown[-MAX_SHOWN:], f"{what}; only the last {MAX_SHOWN}"
+    return shown[:MAX_SHOWN], f"{what}; only the first {MAX_SHOWN}"
+
+
+def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
+    """Return the step of the first violation, preceded by any honest step that it contradicts.
+    Empty for a stall, or if the step is unknown. Without a summary, return the run's last step."""
+    steps = timeline.steps
+    if summary is None:
+        return steps[-1:]
+    violation = summary.first_violation
+    stalls = {check.name for check in summary.checks if check.kind == "liveness"}
+    if violation is None or violation.check in stalls:
+        return []
+    if timeline.is_cut and steps[-1].at_us < violation.at_us:
+        return []
+    before = honest_steps(steps, summary)
+    # A schedule ends at its violation, when the clocks of other nodes may show later times.
+    if not summary.schedule:
+        before = [step for step in before if step.at_us <= violation.at_us]
+    is_quorum = len(violation.claims) == 1
+    if claimed := [step for it in violation.claims for step in _claiming(before, it, is_quorum)]:
+        return claimed
+    own = [it for it in before if it.lane == violation.node]
+    what = "elected" if violation.check == "one-leader-per-term" else "decide"
+    outcomes = [
+        (step, item)
+        for step in before
+        for item in step.effects
+        if item.what == what and (what == "elected" or item.index == violation.height)
+        if item.synced_us <= violation.at_us
+    ]
+    for step, item in reversed(outcomes):
+        if step.lane != violation.node:
+            continue
+        if what == "elected":
+            rivals = [s for s, it in outcomes if it.term == item.term and s.lane != step.lane]
+        else:
+            rivals = [s for s, it in outcomes if _contradict(it, item)]
+        if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
+            return [it for it in rivals[:1] if it is not step] + [step]
+    # Effects are traced after the CPU and disk are done, so the last step may be a later one.
+    is_about = own and any(it.index == violation.height > 0 for it in own[-1].effects)
+    return own[-1:] if is_about or violation.check == "invariant" else []
+
+
+def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:
+    """Find the step that made ``claim``; empty if it is no longer in ``steps``. Claims take effect
+    only once durable, so this need not be the last step that claimed the same key."""
+    found = [
+        (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
+        for step in steps
+        if step.lane == claim.node and step.at_us <= claim.at_us
+        for item in step.effects
+        if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
+        if (item.kind in QUORUM_RULES) == is_quorum
+    ]
+    return [max(found, key=lambda it: it[:2])[2]] if found else []
+
+
+def _contradict(one: Item, other: Item) -> bool:
+    """Whether two decisions conflict: in the request decided, or in their block digests."""
+    digests = {one.digest, other.digest} - {""}
+    return one.tokens != other.tokens or len(digests) > 1
+
+
+def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
+    """The steps without those that change nothing and repeat earlier ones, such as heartbeats."""
+    seen: dict[str, set[object]] = defaultdict(set)
+    shapes: dict[str, Counter[object]] = {}
+    kept = []
+    for step in steps:
+        if step.has(*CHANGES):
+            shapes.pop(step.lane, None)
+            if step.has("boot"):
+                seen.pop(step.lane, None)
+            kept.append(step)
+            continue
+        items = (step.event, *step.actions)
+        content = tuple((it.shape, it.peer, it.fate, it.subject, it.text) for it in items)
+        shape = tuple((it.shape, it.peer, it.fate) for it in items)
+        counts = shapes.setdefault(step.lane, Counter())
+        counts[shape] += 1
+        if content not in seen[step.lane] and counts[shape] <= REPEATS:
+            seen[step.lane].add(content)
+            kept.append(step)
+    return kept
+
+
+def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
+    """Select the steps about log position ``index``, and the elections around it.
+
+    A step is about a position if it names it, or mentions a request that was decided there. Each
+    comes with the timer, boot or submission that caused it, and with all other effects of that.
+    """
+    decided = [item for step in steps for item in step.effects if item.what == "decide"]
+    own = {token for it in decided if it.index == index for token in it.tokens}
+    others = {token for it in decided for token in it.tokens} - own
+    roots: dict[int, int] = {}
+    about, elsewhere = set[int](), set[int]()
+    for step in steps:
+        roots[step.number] = roots.get(step.cause, step.number)
+        tokens = {token for item in step.items for token in item.tokens}
+        labels = {item.index for item in step.items if item.index and step.lane}
+        if tokens & own or index in labels:
+            about.add(step.number)
+        elif tokens & others or labels:
+            elsewhere.add(step.number)
+    if not about:
+        return []
+    cascades = {roots[number] for number in about}
+    elections = [step.number for step in steps if step.has(*LEADERSHIP)]
+    start = max((roots[n] for n in elections if n < min(about)), default=0)
+    cascades |= {roots[n] for n in elections if n >= start}
+    unrelated = {roots[number] for number in elsewhere}
+    written = {roots[it.number] for it in steps if it.number >= start and it.has("write")}
+    cascades |= written - unrelated
+    return [it for it in steps if roots[it.number] in cascades or it.has(*OUTAGES, *LEADERSHIP)]

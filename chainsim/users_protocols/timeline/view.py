@@ -1,0 +1,253 @@
+"""Prints a timeline as plain text: one paragraph for each step, with a lane for each node."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections import defaultdict
+from collections.abc import Iterator
+from itertools import groupby
+from typing import Final
+
+from chainsim.support.text.foreign import harmless
+from chainsim.support.text.quantities import seconds
+from chainsim.users_protocols.timeline.steps import MAX_TEXT, UNSENT, Item, TimelineStep, shortened
+
+BRIEF: Final = 110
+FILTERED: Final = 400
+COMPLETE: Final = 2 * MAX_TEXT
+"""The characters of a message or record that are shown by default, with a filter, and with all."""
+DECISIVE: Final = 300
+"""The characters of a violating event that are shown by default."""
+MARGIN: Final = 12
+"""A text is not cut to save this many characters, or this soon after a token."""
+MAX_EFFECTS: Final = 4
+"""The number of different effects of one step that are shown by default."""
+MAX_LANES: Final = 10
+"""With more nodes, only their names show whose step it is."""
+OLD_US: Final = 50_000
+"""A message that is older than this at its receipt is shown with the time of its sending."""
+
+_KEY: Final = re.compile(r'(?<=[{,]) ?"(\w+)": ?')
+_HASH: Final = re.compile(r"(?<=['\"x])([0-9a-f]{8})[0-9a-f]{24,}\b")
+_OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
+
+
+class View:
+    """Formats a timeline's steps, cutting each message or record to ``length`` characters.
+
+    The shortest form shows only the claims about ``key``, and always the decision of ``index``.
+    The lines have these marks:
+
+    - ``0.055067``: The virtual time in seconds, whatever the node's own clock shows.
+    - ``⋮``: Events before this one are left out.
+    - ``…``: Part of a long value is left out.
+    - ``●···``: One column per validator, with ``●`` at the validator that acts. ``━━━━`` is a
+      fault.
+    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. No event is
+      marked if the trace doesn't identify it.
+    - ``v1'``: The second copy of a Byzantine validator that runs twice (Twins).
+    - ``→``: The validator's responses in the order in which it returned them, or its note or
+      standard error. ``elected`` means that the node names itself leader.
+    - ``→ at 0.06:``: A Python ``Node`` waited for its disk, so the responses from here on came at
+      the time shown.
+    - ``(copy to v2 lost: partition)``: The network dropped the message, for this reason.
+    - ``(not sent)``: A crash or a Byzantine behaviour suppressed the message, or this twin isn't
+      connected to the receiver.
+    - ``(altered)``: The attacker changed or added this message.
+    - ``election (238 ms from 20.445998)``: A timer of 238 ms that was set at 20.445998 s.
+    - ``(sent at …)``: The message was under way for more than 50 ms.
+    - ``view``, ``sequence``: In the messages of built-in protocols, the term and the log index.
+    """
+
+    def __init__(
+        self,
+        every: list[TimelineStep],
+        marked: list[TimelineStep],
+        width: int,
+        length: int,
+        key: str = "",
+        index: int = 0,
+    ) -> None:
+        self._lanes = sorted({step.lane for step in every} - {""})
+        self._times_us = {step.number: step.at_us for step in every}
+        self._time_width = len(_time(every[-1].at_us))
+        self._index = index
+        decisions = [item for step in marked for item in step.effects if _decides(item, index)]
+        self._tokens = {token for decision in decisions for token in decision.tokens}
+        self._marked, self._width, self._length, self._key = marked, width, length, key
+
+    def lines(self, shown: list[TimelineStep]) -> Iterator[str]:
+        name_width = max(map(len, self._lanes), default=0)
+        indexes = {step.event.index for step in shown if step.lane}
+        before = 0
+        for step in shown:
+            gap = "⋮" if step.number > before + 1 else " "
+            head = f"{_time(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
+            head += f"{step.lane:<{name_width}} "
+            before = step.number
+            sent_us = step.event.synced_us or self._times_us.get(step.cause, step.at_us)
+            length = max(self._length, DECISIVE) if step in self._marked else self._length
+            event = _words([step.event], length, self._tokens)
+            if step.event.what == "receive" and step.at_us - sent_us > OLD_US:
+                event += f" (sent at {_time(sent_us)})"
+            yield from _wrapped(event, head, self._width)
+            for words in self._effects(step, indexes):
+                yield from _wrapped(words, " " * len(head) + "→ ", self._width)
+
+    def _gutter(self, step: TimelineStep) -> str:
+        mark = "✗" if step in self._marked else "●"
+        if len(self._lanes) > MAX_LANES:
+            return mark
+        return "".join(mark if it == step.lane else "·" if step.lane else "━" for it in self._lanes)
+
+    def _is_shown(self, effect: Item) -> bool:
+        if effect.what == "claim":
+            return self._length != BRIEF or effect.name == self._key
+        return self._length == COMPLETE or effect.what not in ("timer", "cancel")
+
+    def _effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
+        effects = filter(self._is_shown, step.effects)
+        groups = groupby(
+            effects,
+            lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text, it.synced_us),
+        )
+        every = [[*same] for _, same in groups]
+        kept = self._most_telling(every, indexes) if self._length == BRIEF else every
+        words: list[str] = []
+        synced_us = 0
+        for same in kept:
+            is_joined = self._length == BRIEF and same[0].what == "sync" and words
+            start = f"{words.pop()}; " if is_joined else ""
+            if same[0].synced_us > max(synced_us, step.at_us):
+                synced_us = same[0].synced_us
+                start = f"at {_time(synced_us)}: "
+            words.append(start + _words(same, self._length, self._tokens).rstrip())
+        return words + [f"and {len(every) - len(kept)} more effects"] * (kept is not every)
+
+    def _most_telling(self, every: list[list[Item]], indexes: set[int]) -> list[list[Item]]:
+        """Limit a step's effects, preferring its last decision and those about ``indexes``."""
+        items = [same[0] for same in every]
+        places = [place for place, item in enumerate(items) if item.what != "sync"]
+        if len(places) <= MAX_EFFECTS + 1:
+            return every
+        last = max((item.index for item in items if item.what == "decide"), default=0)
+        places.sort(key=lambda place: _rank(items[place], self._index, {0, last, *indexes}))
+        best = places[:MAX_EFFECTS]
+        # A sync shares the line of the effect before it.
+        best += [place for place in range(len(items)) if place - 1 in best and place not in places]
+        return [every[place] for place in sorted(best)]
+
+
+def _decides(item: Item, index: int) -> bool:
+    return item.what == "decide" and item.index == index
+
+
+def _rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
+    """Sorts claims and the decision of the ``violated`` index first, then effects about
+    ``indexes``; writes and unsent messages come late."""
+    return (
+        item.what != "claim" and not _decides(item, violated),
+        item.index not in indexes,
+        item.fate == UNSENT,
+        item.what == "write",
+    )
+
+
+def waiting(steps: list[TimelineStep], width: int) -> Iterator[str]:
+    """A paragraph for each node: its state, height and running timers after ``steps``."""
+    yield f"The honest nodes and their timers at {_time(steps[-1].at_us)}:"
+    lanes = defaultdict(list)
+    for step in steps:
+        lanes[step.lane].append(step)
+    for lane, own in sorted(lanes.items())[:MAX_LANES]:
+        state = own[-1].event.what if own[-1].has("down", "paused") else "up"
+        timers = ", ".join(_pending(own)) or "no timer"
+        text = f"is {state}, reached index {max(step.height for step in own)}, waits for {timers}"
+        yield from _wrapped(text, f"{lane} ", width)
+    if len(lanes) > MAX_LANES:
+        yield f"{len(lanes) - MAX_LANES} more nodes are left out."
+
+
+def _pending(steps: list[TimelineStep]) -> list[str]:
+    """Describe the timers that are running after the steps of one node."""
+    timers: dict[str, str] = {}
+    for step in steps:
+        if step.has("boot", "down"):
+            timers.clear()
+        timers.pop(step.event.name, None)
+        for it in step.effects:
+            if it.what == "timer":
+                timers[it.name] = f"{it.name} ({seconds(it.after_us)} from {_time(step.at_us)})"
+            elif it.what == "cancel":
+                timers.pop(it.name, None)
+    return [*timers.values()]
+
+
+def _cut(text: str, length: int, tokens: set[str]) -> str:
+    """Shorten a text by cutting its middle, or its end if that keeps one of ``tokens`` visible."""
+    if len(text) <= length + MARGIN:
+        return text
+    end = max((text.find(it) + len(it) + MARGIN for it in tokens if it in text), default=0)
+    if not length // 2 < end < len(text):
+        return shortened(text, length)
+    return shortened(text[: max(end, length)], length) + "…"
+
+
+def _words(same: list[Item], length: int, tokens: set[str]) -> str:
+    """Describe an item, or a message to several peers."""
+    item = same[0]
+    text = _KEY.sub(r" \1:", item.text).replace("{ ", "{")
+    if item.kind and text.startswith(f"{item.kind}("):  # a Node's class needs naming only once
+        text = text.removeprefix(f"{item.kind}(").removesuffix(")") or "()"
+    if length < FILTERED:
+        text = _HASH.sub(r"\1…", text)
+        text = _OWN_KIND.sub(lambda found: "" if found[1] == item.kind else found[0], text)
+    text = _cut(text, length // 2 if length == BRIEF and item.what == "write" else length, tokens)
+    if item.what in ("send", "receive"):
+        labels = {"term": item.term, "index": item.index or None}
+        for name, value in labels.items():
+            if value is not None and (length == COMPLETE or not re.search(rf"[:=]{value}\b", text)):
+                text += f" {name}={value}"
+        direction = "to" if item.what == "send" else "from"
+        return f"{item.what} {item.kind} {direction} {_peers(same)}: {text}"
+    times = f" ({len(same)} times)" if same[1:] else ""
+    if item.what in ("stderr", "note", "panic"):
+        return f"{item.what}: {text if length == BRIEF else item.text}{times}"
+    if item.what == "claim":
+        signers = f", signers {', '.join(item.by)}" if item.by else ""
+        return f"claim {item.name} = {text} ({item.kind}{signers})"
+    if item.what in ("begins", "ends"):
+        return f"fault {item.what}: {text}"
+    index = f"index={item.index}" if item.index else ""
+    return f"{item.what} {item.kind} {index} {text}{times}"
+
+
+def _peers(copies: list[Item]) -> str:
+    """List the peers of a message, and then those of its copies that didn't arrive as sent."""
+    peers_by_fate = defaultdict(list)
+    for copy in copies:
+        if copy.fate:
+            peers_by_fate[copy.fate].append(copy.peer)
+    notes = []
+    for fate, peers in peers_by_fate.items():
+        if len(peers) == len(copies):
+            notes.append(f"all {fate}" if peers[1:] else fate)
+        else:
+            notes.append(f"{'copies' if peers[1:] else 'copy'} to {', '.join(peers)} {fate}")
+    names = ", ".join(copy.peer for copy in copies)
+    return f"{names} ({'; '.join(notes)})" if notes else names
+
+
+def _wrapped(text: str, head: str, width: int) -> list[str]:
+    return textwrap.wrap(
+        " ".join(harmless(text).split()),
+        max(width, len(head) + 24),
+        initial_indent=harmless(head),
+        subsequent_indent=" " * (len(head) + 2),
+        break_on_hyphens=False,
+    )
+
+
+def _time(at_us: int) -> str:
+    return f"{at_us / 1e6:.6f}"
