@@ -10,9 +10,10 @@ import msgspec
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.parameters import Positive
-from consensus.protocol import DEFAULT, ConsensusProtocol, Environment, Parameters, declaration_of
+from consensus.protocol import ConsensusProtocol, Environment, Parameters
 from consensus.types import Committee, NodeId
 from nodes.ledger.genesis import Genesis
 

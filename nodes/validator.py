@@ -15,6 +15,7 @@ import msgspec
 from consensus.accountability.rejections import Rejection
 from consensus.checkpoint_state import CheckpointState
 from consensus.crypto import Signer
+from consensus.declaring.lookup import PROTOCOLS, find_protocol
 from consensus.effects import (
     Broadcast,
     Compact,
@@ -30,7 +31,7 @@ from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
 from consensus.messages import Batch, Certificate, CertifiedBatch, Message, Request
 from consensus.parameters import DEFAULT_LIMITS
-from consensus.protocol import PROTOCOLS, Environment, completed, find_protocol
+from consensus.protocol import Environment, completed
 from consensus.records import ExecutedBlock
 from consensus.support.cycles import break_cycles
 from consensus.types import Committee, NodeId, Sequence, View

@@ -8,7 +8,7 @@ from typing import Any, Final
 import msgspec
 from msgspec import inspect
 
-from consensus.protocol import PROTOCOLS, declaration_of
+from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.errors import join
 from scenarios.files.options import FileTable
 from scenarios.loading.stage1_read.extension import BY_ID

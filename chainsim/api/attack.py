@@ -33,7 +33,7 @@ from chainsim.support import stopping
 from chainsim.support.exit_codes import ExitCode, Refused, writing
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.text.hints import GivesHints
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.loader import brief_toml
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario

@@ -15,7 +15,7 @@ from chainsim.chain.browse.source import Source
 from chainsim.chain.verdict import Verification
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
-from consensus.protocol import without_users_code
+from consensus.declaring.lookup import without_users_code
 from nodes.ledger.genesis import Genesis
 
 

@@ -35,7 +35,7 @@ from chainsim.support.output_files import write_or_refuse
 from chainsim.support.stopping import Abandoned, checkpoint, grace
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.commands import flag
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.loader import brief_toml, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.support import shell

@@ -22,7 +22,7 @@ from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import Row
 from chainsim.results.tables.log_table import LogLine
 from chainsim.support.exit_codes import Refused
-from consensus.protocol import without_users_code
+from consensus.declaring.lookup import without_users_code
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario

@@ -30,7 +30,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import explains_mistakes
 from chainsim.trace.recorder import Level
 from chainsim.users_protocols.external import commands
-from consensus.protocol import without_users_code
+from consensus.declaring.lookup import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
 from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX

@@ -25,7 +25,7 @@ from chainsim.results.wording.downtime import NO_LEADER, cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
-from consensus.protocol import follows_own_order
+from consensus.declaring.lookup import follows_own_order
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names

@@ -12,10 +12,11 @@ from chainsim.benchmark.network import BLOCKS_PER_S, steady
 from chainsim.runs.assembly.settings import parameters
 from chainsim.simulation.scheduler import gc_disabled
 from consensus.checkpoint_state import CheckpointState
+from consensus.declaring.lookup import find_protocol
 from consensus.effects import Broadcast, Deliver, Effect, Send
 from consensus.events import Boot, Executed, Receive
 from consensus.messages import Message, Request, signed
-from consensus.protocol import Environment, find_protocol
+from consensus.protocol import Environment
 from consensus.types import ZERO_DIGEST, NodeId
 from nodes.host import Disk, EffectHost
 from nodes.mempool import Mempool

@@ -14,9 +14,9 @@ from chainsim.chain.packing import decompressed
 from chainsim.chain.schema import Row
 from consensus.crypto import SCHEMES, FastScheme, Scheme, Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from consensus.encoding import digest_of, encode
 from consensus.messages import Vote
-from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.ledger.genesis import Genesis
 
 

@@ -21,8 +21,8 @@ from chainsim.chain.rows import balance_rows, block_rows, may_lack_results
 from chainsim.chain.schema import BLOCK_TABLES, Row
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.state import check_state
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import Batch, Certificate, CertifiedState, Commit, CommitCertificate
-from consensus.protocol import declaration_of
 from consensus.types import Digest
 from nodes.block import Block, Header
 from nodes.ledger.request_checks.references import REPEAT

@@ -15,9 +15,10 @@ from chainsim.trace.availability import Availability
 from consensus.conduct import Conduct
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.effects import TimerKey
 from consensus.messages import Batch
-from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_of
+from consensus.protocol import Parameters, TransferStatus
 from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients

@@ -32,7 +32,7 @@ from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.crypto import Ed25519Scheme
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.support.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis

@@ -32,7 +32,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash

@@ -24,7 +24,7 @@ from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.accountability.forensics import Decision, forks_of
-from consensus.protocol import is_withheld
+from consensus.declaring.lookup import is_withheld
 from consensus.types import NodeId
 from scenarios.schema import Scenario
 

@@ -40,9 +40,9 @@ from chainsim.trace.records import Record
 from consensus.accountability.rejections import Rejection
 from consensus.crypto import Signer
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
-from consensus.protocol import DEFAULT, declaration_of
 from consensus.support.cycles import break_cycles
 from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node

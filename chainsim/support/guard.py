@@ -21,7 +21,7 @@ from typing import Any, Final, TextIO, TypeVar
 from chainsim.support import stopping
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.timers import GUARD_TIMER
-from consensus.protocol import guard_imports
+from consensus.declaring.lookup import guard_imports
 
 T = TypeVar("T")
 

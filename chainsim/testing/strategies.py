@@ -37,7 +37,7 @@ from chainsim.testing.random_scenarios.generator import (
     with_transport,
 )
 from chainsim.users_protocols.external.commands import resolved_name
-from consensus.protocol import DEFAULT, declaration_of
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.types import max_faulty
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults import Fault

@@ -1,1 +1,1 @@
-"""Completes the declaration of a protocol, and judges a protocol's settings by it."""
+"""Finds a protocol by name, completes its declaration, and judges its settings by that."""

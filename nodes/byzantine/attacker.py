@@ -18,8 +18,9 @@ import msgspec
 
 from consensus.crypto import Signer
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Batch, Message, Proposal, Statement, signed
-from consensus.protocol import DEFAULT, Parameters, declaration_of
+from consensus.protocol import Parameters
 from consensus.types import Committee, NodeId, View
 
 T = TypeVar("T")

@@ -12,8 +12,8 @@ from typing import Final
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Batch
-from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Digest
 from nodes import merkle
 from nodes.ledger.audit import audit

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from consensus.declaration import Declaration
-from consensus.protocol import is_withheld
+from consensus.declaring.lookup import is_withheld
 from nodes.byzantine import BEHAVIOURS, Behaviour, is_users, traits_of
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean

@@ -7,7 +7,7 @@ from operator import attrgetter
 
 import msgspec
 
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.faults.client import ClientFault

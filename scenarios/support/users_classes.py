@@ -6,8 +6,8 @@ from collections.abc import Callable
 from inspect import signature
 from typing import TypeVar
 
+from consensus.declaring.lookup import import_named
 from consensus.errors import ConfigurationError
-from consensus.protocol import import_named
 from nodes.byzantine.users import Attack
 from scenarios.errors import did_you_mean
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import TypeAlias
 
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from nodes.byzantine import is_users
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario

@@ -14,7 +14,7 @@ from chainsim.api.loading import load
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace.recorder import Recorder
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from consensus.types import max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
 from scenarios.support.rng import Stream

@@ -18,7 +18,7 @@ from chainsim.api.chains import block_source
 from chainsim.api.results import Run
 from chainsim.chain.browse.layout import Link
 from chainsim.cli.study_run.show import command
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store.kinds import DVP, PAYMENT
 from nodes.ledger.transactions import decode

@@ -11,7 +11,7 @@ from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.support.exit_codes import ExitCode
 from chainsim.testing.random_scenarios.generator import ends_without_quorum
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from scenarios.schema import Scenario
 
 MAX_MESSAGES = 150_000

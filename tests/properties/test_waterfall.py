@@ -17,7 +17,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.panels.waterfall import waterfall
 from chainsim.testing.random_scenarios.generator import generate
 from chainsim.trace.recorder import Recorder
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.dashboard.support import until

@@ -11,7 +11,7 @@ import pytest
 from chainsim.checks import CheckSuite
 from chainsim.runs import build
 from consensus.declaring.external import Packet
-from consensus.protocol import PROTOCOLS, declaration_of
+from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.loader import load_text
 from tests.sources import MODULES, ROOT, imported
 

@@ -35,7 +35,7 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.declaration import Declaration
-from consensus.protocol import built_in_declaration
+from consensus.declaring.lookup import built_in_declaration
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body

@@ -19,9 +19,9 @@ from chainsim.chain.walk import Progress, Walk
 from chainsim.support.exit_codes import Refused
 from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.crypto import Ed25519Scheme
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.encoding import encode
 from consensus.messages import CertifiedState, ReceiptEvidence
-from consensus.protocol import PROTOCOLS
 from consensus.types import Digest
 from nodes import light_proofs
 from nodes.block import Block

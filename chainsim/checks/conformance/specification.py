@@ -51,8 +51,8 @@ from chainsim.trace.records import (
 )
 from chainsim.trace.records import Final as Confirmed
 from consensus.causes import Cause, cause_of
+from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
-from consensus.protocol import has_own_leader_rule
 
 _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
 _NAMES: Final[dict[type[Record], Iterable[str]]] = {

@@ -18,7 +18,7 @@ from chainsim.support.text.quantities import long_duration, percent, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
 from consensus.declaring.leader_timeout import LeaderTimeout, leader_timeout
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of
 from scenarios.faults.network import Mangle

@@ -19,8 +19,8 @@ from chainsim.trace import records
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
+from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import Batch
-from consensus.protocol import has_own_leader_rule
 from consensus.types import NodeId, Sequence, View
 from scenarios.faults.clock import CLOCK_FAULTS
 

@@ -22,7 +22,7 @@ from chainsim.simulation.status import Progress
 from chainsim.support import stopping, wall_clock
 from chainsim.support.exit_codes import ExitCode, Interrupted
 from chainsim.support.text.moments import Clock, clock_of
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 from scenarios.schema import Scenario
 
 if TYPE_CHECKING:

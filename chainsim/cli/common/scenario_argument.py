@@ -122,7 +122,7 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
     has changed. Such code is withheld in the block."""
     from chainsim.runs.replay import recorded_of
     from chainsim.runs.users_code.recorded_code import compare_code
-    from consensus.protocol import without_users_code
+    from consensus.declaring.lookup import without_users_code
 
     with without_users_code():
         scenario = load_recorded(folder)

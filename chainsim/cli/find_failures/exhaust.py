@@ -15,7 +15,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import load
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.users_protocols.external.commands import require_internal
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.support import shell
 
 if TYPE_CHECKING:

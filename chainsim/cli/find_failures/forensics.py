@@ -50,7 +50,7 @@ def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: b
     from chainsim.cli.common.progress import watching
     from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
-    from consensus.protocol import known
+    from consensus.declaring.lookup import known
 
     require_internal(scenario.consensus.protocol, "forensics")
 
@@ -80,7 +80,7 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
     from chainsim.cli.find_failures.evidence import judged, source_of_keys
     from chainsim.results.history.evidence import Malformed, read_evidence
-    from consensus.protocol import DEFAULT, is_withheld
+    from consensus.declaring.lookup import DEFAULT, is_withheld
 
     protocol = scenario.consensus.protocol
     proofs: list[dict[str, str]] = []

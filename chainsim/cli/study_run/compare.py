@@ -69,7 +69,7 @@ def command(
         needs_extra("HTML")
         needs_extra("HTML", "Matplotlib")
     from chainsim.report.comparison.differences import compare
-    from consensus.protocol import without_users_code
+    from consensus.declaring.lookup import without_users_code
 
     last = [run_folder.find(run) for run in runs if run_folder.means_last(run)]
     folders = [run_folder.find(run, taken=last) for run in runs]

@@ -133,7 +133,7 @@ class _Source(NamedTuple):
 def _of_run(run: str) -> Iterator[_Source]:
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
-    from consensus.protocol import without_users_code
+    from consensus.declaring.lookup import without_users_code
     from scenarios.market.genesis import make_genesis
     from scenarios.support.keys import Keys
 

@@ -21,7 +21,7 @@ from chainsim.results.values.window import bound_note, labelled
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.rejections import rejected
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.tables.metrics import METRICS
 
 LABEL: Final = 8

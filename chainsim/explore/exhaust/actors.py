@@ -16,8 +16,8 @@ from msgspec.structs import replace
 from chainsim.explore.exhaust.bound import Bound, Setting, byzantine_messages
 from chainsim.explore.exhaust.host import Facts, ReplicaHost
 from chainsim.explore.exhaust.labels import Label, Labels, is_vote, renamed
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import Message, NewView, ViewChange
-from consensus.protocol import declaration_of
 
 WIDTH: Final = 24
 """Bits per replica in a packed global state; allows 16 million local states."""

@@ -12,8 +12,9 @@ from chainsim.runs.assembly.settings import own_tuning, parameters
 from chainsim.support.text.quantities import plural
 from consensus.common.replica import Replica
 from consensus.crypto import Verifier
+from consensus.declaring.lookup import declaration_of, find_protocol
 from consensus.messages import Batch, Message, Request, ViewChange, signed
-from consensus.protocol import Parameters, declaration_of, find_protocol
+from consensus.protocol import Parameters
 from consensus.support.lazy import lazy
 from consensus.types import Committee
 from scenarios.faults.byzantine import ByzantineFault

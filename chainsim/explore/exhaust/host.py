@@ -9,11 +9,12 @@ import msgspec
 import nodes.host
 from chainsim.explore.exhaust.bound import Bound, Setting
 from consensus.checkpoint_state import CheckpointState
+from consensus.declaring.lookup import declaration_of, find_protocol
 from consensus.effects import Broadcast, Deliver, Effect, Milestone, Report, Send, TimerKey
 from consensus.encoding import digest_of
 from consensus.events import Boot, Event, Executed, Receive, TimerFired
 from consensus.messages import BatchReply, Checkpoint, FetchBatch, Message
-from consensus.protocol import Environment, declaration_of, find_protocol
+from consensus.protocol import Environment
 from consensus.types import ZERO_DIGEST
 from nodes.mempool import Mempool
 

@@ -8,7 +8,8 @@ from typing import Final
 
 from chainsim.runs.assembly.settings import chain_spec
 from chainsim.support.guard import Guard
-from consensus.protocol import PROTOCOLS, Environment
+from consensus.declaring.lookup import PROTOCOLS
+from consensus.protocol import Environment
 from nodes.validator import Validator
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario, declared

@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim.explore.generate.leaders import without_lost_leaders
 from consensus.declaration import Declaration
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.sampling import Drawn

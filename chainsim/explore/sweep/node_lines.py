@@ -23,7 +23,7 @@ from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
 from chainsim.users_protocols.external.imports import EXAMPLES
 from chainsim.users_protocols.external.protocol_code import files_of_class
 from consensus.declaring.external import command_of
-from consensus.protocol import PROTOCOLS, find_protocol
+from consensus.declaring.lookup import PROTOCOLS, find_protocol
 
 Classes = tuple[type, ...]
 """A protocol's class and its bases, in the order in which Python looks for a method."""

@@ -39,8 +39,8 @@ from chainsim.users_protocols.external import ChildFailure
 from chainsim.users_protocols.external.session import Session
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
+from consensus.declaring.lookup import declaration_of
 from consensus.errors import ReturnedValue
-from consensus.protocol import declaration_of
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario

@@ -25,7 +25,7 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.replay import scenario_of
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.external import Packet, command_of
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, declared
 

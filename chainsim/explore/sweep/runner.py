@@ -45,7 +45,7 @@ from chainsim.support.stopping import (
     left_s,
     time_limit,
 )
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.schema import Scenario
 
 AHEAD: Final = 3

@@ -17,7 +17,7 @@ from chainsim.explore.generate.strategies.aimed import aimed_kinds
 from chainsim.explore.generate.strategies.stale import stale_kinds
 from chainsim.explore.protocol.moves import allowed_moves
 from chainsim.explore.sweep.job import Job
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario, declared
 

@@ -26,7 +26,7 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.claims import RULES
 from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.external import Packet
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import max_byzantine
 from nodes.byzantine import is_users
 from scenarios.faults.byzantine import ALTER

@@ -12,8 +12,8 @@ import msgspec
 from chainsim.processes.deployed.archive import Archive
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable, later_release_of
 from chainsim.results.storage.run_folder import GENESIS, SCENARIO
+from consensus.declaring.lookup import declaration_of
 from consensus.effects import Area
-from consensus.protocol import declaration_of
 from nodes import wal
 from nodes.block import Block
 from nodes.durable import SUPERBLOCK, formats, read_superblock

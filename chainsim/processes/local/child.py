@@ -16,7 +16,7 @@ from chainsim.processes.frames import frame
 from chainsim.processes.journal import DiskFaultTriggered, Reader, Report, Snapshot
 from chainsim.processes.local.commands import EXIT_IO_ERROR, ActiveFault, Command, Prepare
 from chainsim.support.system import own_python
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 
 
 class ProcessFailed(Exception):

@@ -42,7 +42,7 @@ from chainsim.processes.recovery.definition import (
 from chainsim.processes.recovery.requests import settle
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.results.storage.run_folder import GENESIS, SCENARIO
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from nodes.durable import formats
 from nodes.state_tree import StateTree
 from scenarios import loader

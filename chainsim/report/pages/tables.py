@@ -24,7 +24,7 @@ from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import ppm_percent
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
 """The figures that may appear on the report's first screen, most important first."""

@@ -45,7 +45,7 @@ from chainsim.trace.records import (
 )
 from chainsim.users_protocols.external.commands import flag, may_run
 from consensus.declaration import Declaration
-from consensus.protocol import is_withheld, known
+from consensus.declaring.lookup import is_withheld, known
 from consensus.support.lazy import lazy
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of

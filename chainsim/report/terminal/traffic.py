@@ -21,7 +21,7 @@ from chainsim.results.values.summary import (
     RunSummary,
 )
 from chainsim.support.text.quantities import plural, ppm_percent, seconds
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 
 MIN_SHOWN_WAIT_US: Final = 1_000
 """Shorter request delays are not shown."""

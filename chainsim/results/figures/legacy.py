@@ -16,7 +16,7 @@ from chainsim.results.values.money.totals import COLUMN_OF, Breach, Line, Settle
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.service.voters import ValidatorSet, Voters
 from chainsim.results.values.summary import RunSummary
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 from consensus.types import max_byzantine, quorum_size
 
 

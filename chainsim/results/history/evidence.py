@@ -21,9 +21,9 @@ from chainsim.support.output_files import write_file
 from consensus.accountability.evidence import Rules, Verdict, verify
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import DEFAULT, PROTOCOLS, declaration_of
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
-from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of
 from consensus.types import Committee, FaultBound, Member, Quorum
 
 MAX_EVIDENCE_BYTES: Final = 1 << 26

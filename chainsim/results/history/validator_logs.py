@@ -18,8 +18,8 @@ from chainsim.trace.records import Executed, Reached
 from consensus.accountability.evidence import Rules
 from consensus.accountability.forensics import Findings, Forensics, Log, investigate
 from consensus.crypto import Scheme
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.messages import Certificate
-from consensus.protocol import PROTOCOLS
 from consensus.types import Committee, NodeId
 from nodes.validator import Validator
 

@@ -59,7 +59,7 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.accountability.rejections import Rejection
-from consensus.protocol import DEFAULT
+from consensus.declaring.lookup import DEFAULT
 from scenarios.tables.metrics import METRICS
 from scenarios.values.units import PPM
 

@@ -12,8 +12,8 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.assembly.vote_times import quorum_round_trip_us
 from chainsim.support.text.moments import Clock, clock_of
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import CoSignature, Request
-from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from nodes.chain_spec import padding
 from nodes.client_retries import max_retry_us

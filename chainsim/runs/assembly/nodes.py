@@ -20,9 +20,9 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import Guard
 from chainsim.trace.records import AccessChanged
 from consensus.crypto import Signer
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.effects import Effect
 from consensus.events import Event
-from consensus.protocol import PROTOCOLS
 from consensus.replica_state.observers import Observers
 from consensus.support.cycles import break_cycles
 from consensus.types import NodeId

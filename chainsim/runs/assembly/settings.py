@@ -9,7 +9,8 @@ from msgspec.structs import replace
 from chainsim.simulation.settings import WorldSettings
 from chainsim.users_protocols.external.node_class import allows_skipping
 from consensus.crypto import Verifier
-from consensus.protocol import Parameters, declaration_of
+from consensus.declaring.lookup import declaration_of
+from consensus.protocol import Parameters
 from nodes.chain_spec import ChainSpec, Clients
 from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis

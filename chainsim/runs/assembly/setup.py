@@ -22,10 +22,10 @@ from chainsim.trace.records import Handled, InvariantTested, Reached
 from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
 from consensus.declaring.external import NOTE
+from consensus.declaring.lookup import find_protocol, is_external
 from consensus.effects import Effect, Milestone, TimerKey
 from consensus.events import Event
 from consensus.messages import Message
-from consensus.protocol import find_protocol, is_external
 from consensus.types import NodeId, View
 from nodes.byzantine import (
     Accessory,

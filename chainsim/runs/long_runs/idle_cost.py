@@ -12,7 +12,7 @@ from chainsim.support.text.quantities import long_duration, seconds
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.declaring.external import command_of
 from consensus.declaring.leader_timeout import leader_timeout
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from consensus.types import quorum_size
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows

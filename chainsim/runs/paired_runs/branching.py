@@ -27,7 +27,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.paired_runs.child_processes import dump
 from chainsim.simulation.status import Progress
 from consensus.declaring.external import command_of
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery

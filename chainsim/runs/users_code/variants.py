@@ -6,7 +6,7 @@ modules ``profiles`` of the checks select the rules that depend on that field.
 
 from __future__ import annotations
 
-from consensus.protocol import declaration_of, find_protocol, is_external
+from consensus.declaring.lookup import declaration_of, find_protocol, is_external
 
 
 def lost_checks_note(protocol: str) -> str:

@@ -20,7 +20,7 @@ from chainsim.testing.stepping.stepper import Stepper
 from chainsim.testing.stepping.transcript import transcript
 from chainsim.trace.records import Record
 from consensus.accountability.rejections import Rejection
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import quorum_size
 from nodes.block import Block
 from nodes.durable import Found

@@ -8,7 +8,8 @@ from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.faults.draw import OPAQUE_TRIGGERS
 from chainsim.explore.generate.faults.drawing import link_changes
 from chainsim.explore.generate.model import possible
-from consensus.protocol import CLOCK_DRIFT_US, declaration_of
+from consensus.declaring.lookup import declaration_of
+from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_byzantine, quorum_size
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.schema import Scenario

@@ -23,7 +23,7 @@ from chainsim.testing.random_scenarios.faults import FaultDraws, end_us, spread
 from chainsim.testing.random_scenarios.machines import MESSAGE_BITS, with_machines
 from chainsim.testing.random_scenarios.participants import with_participants
 from chainsim.testing.random_scenarios.recovery import with_recovery
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from consensus.types import quorum_size
 from scenarios import schema
 from scenarios.loader import load_text, resolved_toml

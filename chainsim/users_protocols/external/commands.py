@@ -18,7 +18,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.external.child import Child, ChildFailure
 from consensus.declaring.external import command_of, name_of
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.support import shell
 
 VARIABLE: Final = "PYTHONHASHSEED"

@@ -25,7 +25,7 @@ from chainsim.users_protocols.external.node import Node
 from chainsim.users_protocols.external.node_class import greeting_of
 from chainsim.users_protocols.external.port import Port
 from chainsim.users_protocols.external.values import Codec
-from consensus.protocol import find_protocol
+from consensus.declaring.lookup import find_protocol
 
 T = TypeVar("T")
 

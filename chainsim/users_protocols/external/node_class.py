@@ -14,8 +14,8 @@ from chainsim.users_protocols.external.commands import name_with
 from chainsim.users_protocols.external.values import signer_keys
 from consensus.declaration import Declaration
 from consensus.declaring.external import command_of, declaration_in
+from consensus.declaring.lookup import find_protocol, is_external
 from consensus.errors import ConfigurationError
-from consensus.protocol import find_protocol, is_external
 
 HANDLERS: Final = {
     "__init__": ("self",),

@@ -24,7 +24,7 @@ from chainsim.users_protocols.external import ChildFailure, commands
 from chainsim.users_protocols.external.imported_files import is_edited
 from chainsim.users_protocols.external.imports import Module, is_users, locate, users_files
 from consensus.declaring.external import command_of
-from consensus.protocol import PROTOCOLS, find_protocol, import_named
+from consensus.declaring.lookup import PROTOCOLS, find_protocol, import_named
 from scenarios.support import shell
 
 UNKNOWN: Final = "unknown"

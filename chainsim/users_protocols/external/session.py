@@ -14,10 +14,10 @@ from chainsim.users_protocols.external.forging import Grammar
 from chainsim.users_protocols.external.host import ObjectHost
 from chainsim.users_protocols.external.node_class import allows_skipping
 from consensus.declaring.external import TOKEN, Packet, command_of, packet_type, token_of
+from consensus.declaring.lookup import declaration_of
 from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.messages import Batch, Message
-from consensus.protocol import declaration_of
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.forging.signed_parts import Layout
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from math import inf
 
+from consensus.declaring.lookup import follows_own_order, is_withheld
 from consensus.errors import ConfigurationError
-from consensus.protocol import follows_own_order, is_withheld
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from consensus.declaring.lookup import PROTOCOLS, is_withheld
 from consensus.errors import ConfigurationError
-from consensus.protocol import PROTOCOLS, is_withheld
 from nodes.byzantine import is_users
 from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint, unknown

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from consensus.common.replica import Replica
+from consensus.declaring.lookup import find_protocol, has_own_leader_rule, is_external
 from consensus.errors import ConfigurationError
-from consensus.protocol import find_protocol, has_own_leader_rule, is_external
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.market.committee import keyless_committee, leaders_picked
 from scenarios.market.genesis_merge import merged

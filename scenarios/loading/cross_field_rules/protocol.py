@@ -6,17 +6,15 @@ from collections.abc import Iterator
 from typing import Any
 
 from consensus.declaring.external import command_of, declaration_in
-from consensus.errors import ConfigurationError
-from consensus.protocol import (
+from consensus.declaring.lookup import (
     PROTOCOLS,
-    Environment,
-    Parameters,
-    QbftOptions,
     as_part_of_import,
     declaration_of,
     find_protocol,
     is_external,
 )
+from consensus.errors import ConfigurationError
+from consensus.protocol import Environment, Parameters, QbftOptions
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import Mempool
 from scenarios.errors import ScenarioError, unknown

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from consensus.types import max_byzantine
 from scenarios.errors import ScenarioError, unknown
 from scenarios.schema import Scenario, declared, seats

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus.declaration import rotating
+from consensus.declaring.lookup import find_protocol
 from consensus.errors import ConfigurationError
-from consensus.protocol import find_protocol
 from scenarios.errors import AdviceText
 from scenarios.schema import Scenario, declared
 

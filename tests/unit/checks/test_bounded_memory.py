@@ -8,9 +8,9 @@ import pytest
 from chainsim.checks import CheckResult
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import Prepare
 from consensus.pbft.future import FutureMessages
-from consensus.protocol import declaration_of
 from scenarios.loader import load_text
 from tests.mutants.by_hand import written
 from tests.unit.checks.story import NAMES, Story, judge

@@ -14,7 +14,7 @@ from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, to_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 from scenarios.loader import load_text
 from tests.unit.checks.story import Story
 

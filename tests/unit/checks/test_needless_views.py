@@ -23,9 +23,9 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import NULL_DIGEST, NewView, Prepare
 from consensus.misbehaviour import Misbehaviour
-from consensus.protocol import declaration_of
 from nodes.ledger.values.receipts import EPOCH_END
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, hear, judge, values
 

@@ -10,7 +10,7 @@ import msgspec
 
 from chainsim.chain.origin import describe_chain
 from chainsim.chain.writer import write_chain
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from scenarios import loader
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys

@@ -20,7 +20,7 @@ from chainsim.simulation.status import WorldKind
 from chainsim.testing import cluster
 from chainsim.testing.errors import WrongUse
 from chainsim.users_protocols.external import ChildFailure, commands
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from scenarios.market.genesis import has_assets
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim

@@ -10,8 +10,8 @@ import pytest
 
 from chainsim._packages import PACKAGES, misplaced
 from chainsim.cli.common import installation
+from consensus.declaring.lookup import find_protocol
 from consensus.errors import ConfigurationError
-from consensus.protocol import find_protocol
 from tests.sources import ROOT
 from tests.unit.cli.conftest import environment
 

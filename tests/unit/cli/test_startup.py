@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli.group import COMMANDS
-from consensus.protocol import PROTOCOLS, built_in_declaration, declaration_of
+from consensus.declaring.lookup import PROTOCOLS, built_in_declaration, declaration_of
 from tests.unit.cli.conftest import Chainsim, environment
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("children_without_coverage")]

@@ -11,10 +11,10 @@ from chainsim.testing.errors import WrongUse
 from chainsim.trace.records import Signed
 from consensus.declaration import Declaration
 from consensus.declaring.external import name_of
+from consensus.declaring.lookup import find_protocol
 from consensus.encoding import encode
 from consensus.errors import ConfigurationError
 from consensus.messages import NULL_BATCH, Batch, CertifiedBatch, Commit, Message, read
-from consensus.protocol import find_protocol
 
 HEAD = (b"chain", 0, "r0")
 PROOF = Assents(0, 0, 7, b"digest", (Assent(*HEAD, 0, 7, b"digest", b"signature"),))

@@ -6,9 +6,9 @@ import msgspec
 
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.testing import cluster
+from consensus.declaring.lookup import log_record_of
 from consensus.effects import Effect, Persist
 from consensus.events import Boot, Event
-from consensus.protocol import log_record_of
 from consensus.records import LogRecord
 
 

@@ -11,7 +11,7 @@ from chainsim.dashboard.actions.live_faults import LIVE_FAULTS, behaviours_for
 from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.trace.recorder import Recorder
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, press, screen, until, unwatched
 

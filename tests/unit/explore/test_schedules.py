@@ -23,7 +23,7 @@ from chainsim.explore.generate.strategies.twin_rounds import ROUNDS
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
-from consensus.protocol import DEFAULT, declaration_of
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Priorities

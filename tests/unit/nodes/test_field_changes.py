@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from consensus.crypto import FastScheme
+from consensus.declaring.lookup import declaration_of
 from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import digest_of
 from consensus.events import Receive
@@ -24,7 +25,6 @@ from consensus.messages import (
     ViewChange,
     signed,
 )
-from consensus.protocol import declaration_of
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options
 from nodes.byzantine.behaviours.equivocate import Equivocate

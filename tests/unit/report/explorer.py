@@ -9,7 +9,7 @@ from chainsim.api.browsing import chain_of_run
 from chainsim.api.loading import load_recorded
 from chainsim.report.pages.explorer import Explorer, explorer_of, links, row_limit
 from chainsim.report.replay.observed import read_summary
-from consensus.protocol import without_users_code
+from consensus.declaring.lookup import without_users_code
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.unit.report.conftest import HOLIDAY

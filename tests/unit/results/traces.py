@@ -10,7 +10,7 @@ from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.service.periods import Period, Service, overlay
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final, NodeChanged, Offered, Submitted
-from consensus.protocol import declaration_of
+from consensus.declaring.lookup import declaration_of
 from consensus.types import Committee, Member
 
 UP = NodeChanged(0, "a", "up")

@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 
 from chainsim.simulation.devices import cpu
 from chainsim.simulation.network.timing import NOTICE_US, RESET_AFTER_US
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.effects import Compute, Effect, Persist, Send, SetTimer
 from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Request
-from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash, Pause

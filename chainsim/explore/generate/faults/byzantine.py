@@ -11,6 +11,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
 from chainsim.explore.generate.model import FaultModel, behaviours_of, cast_of, drawn_as, possible
 from consensus.declaration import Declaration
+from consensus.declaring.lookup import declaration_of
 from consensus.messages import FetchProof, Request
 from consensus.messages.proofs import (
     BalanceProof,
@@ -20,7 +21,6 @@ from consensus.messages.proofs import (
     Headers,
     ReceiptProof,
 )
-from consensus.protocol import declaration_of
 from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.behaviours.silent import Silent
 from nodes.byzantine.forging.one_change import changes_in

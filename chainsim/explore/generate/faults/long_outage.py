@@ -14,7 +14,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.limits import has_room
 from chainsim.explore.generate.model import BYZANTINE
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import quorum_size
 from scenarios.faults import FAULTS
 from scenarios.schema import Scenario, conduct, declared, is_long

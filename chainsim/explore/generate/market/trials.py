@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec.structs import astuple, replace
 
-from consensus.protocol import DEFAULT, declaration_of
+from consensus.declaring.lookup import DEFAULT, declaration_of
 from nodes.ledger import request_execution
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.execution import Ledger

@@ -12,7 +12,7 @@ from chainsim.results.values.summary import NodeLine, RunSummary
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, per_second, percent, plural, seconds
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 from scenarios.tables.metrics import METRICS
 
 

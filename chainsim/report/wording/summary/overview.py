@@ -19,7 +19,7 @@ from chainsim.results.values.window import lengthening
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration, plural
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.schema import Scenario
 
 

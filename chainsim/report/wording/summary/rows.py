@@ -77,7 +77,7 @@ from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
 from chainsim.support.text.scales import spoken
 from chainsim.trace.inability import Inability
-from consensus.protocol import known
+from consensus.declaring.lookup import known
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import LIMITS_BY_CODE
 from scenarios.schema import Scenario

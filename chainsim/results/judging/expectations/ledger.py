@@ -15,7 +15,7 @@ from chainsim.results.values.summary import ExpectationLine, Shown
 from chainsim.results.wording import settlements as wording
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
-from consensus.protocol import is_external
+from consensus.declaring.lookup import is_external
 from nodes.ledger.transactions import TYPES
 from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean

@@ -29,7 +29,7 @@ from chainsim.studies.stress.screening.probe import Health
 from chainsim.studies.stress.screening.schedule import Pace
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
-from consensus.protocol import declaration_of, follows_own_order, is_external
+from consensus.declaring.lookup import declaration_of, follows_own_order, is_external
 from scenarios.faults import Fault
 from scenarios.faults.base import is_picked_in_run
 from scenarios.faults.network import Isolate, Partition
