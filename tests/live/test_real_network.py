@@ -49,7 +49,10 @@ ENDLESS = SCENARIO.replace('stop = "1s"', 'stop = "60s"').replace("count = 20", 
 ENDLESS += '[[faults]]\nkind = "pause"\nnode = "v3"\nat = "100ms"\n'
 PAIR = ENDLESS.replace("validators = 4", "validators = 2").replace('"v3"', '"v1"')
 """A minimal network for shutdown tests: one validator runs, and one is paused."""
-FREQUENT_PROGRESS = "from chainsim.cli import main, progress; progress.LINE_NS = 2 * 10**9; main()"
+FREQUENT_PROGRESS = (
+    "from chainsim.cli import main; from chainsim.cli.common import progress; "
+    "progress.LINE_NS = 2 * 10**9; main()"
+)
 FAULTS = """
 faults = [
   { kind = "byzantine", node = "v3", behaviour = "conflicting-votes" },

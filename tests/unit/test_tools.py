@@ -103,7 +103,9 @@ def test_a_users_package_named_tools_does_not_hide_the_tools_of_the_clone(projec
 def test_an_installed_chainsim_does_not_take_a_users_project_for_a_clone(
     project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(installation, "__file__", str(project / "lib/chainsim/cli/installation.py"))
+    monkeypatch.setattr(
+        installation, "__file__", str(project / "lib/chainsim/cli/common/installation.py")
+    )
     monkeypatch.chdir(project)
     with pytest.raises(Refused, match=r"run it from the root of a clone$"):
         installation.run_from_checkout("bench --growth", "tools.growth.command", {})

@@ -8,7 +8,8 @@ Each of these is a process. Just before a start, the run continues in a fork, an
 sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
 snapshot forks a branch, which adds an outage's faults and sends its row to the main process.
 
-``runs.branching`` explains why a branch equals a run that had its faults from the start.
+``runs.paired_runs.branching`` explains why a branch equals a run that had its faults from the
+start.
 """
 
 from __future__ import annotations

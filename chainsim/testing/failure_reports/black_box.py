@@ -40,7 +40,7 @@ STOP: Final = b"\0"
 """Marks the end of the entries; each is a pickle, which never starts with this byte."""
 INITIAL_SIZE: Final = 1 << 16
 """The file's initial size in bytes. Mapped writes need no system call, and survive a kill."""
-READ: Final = "import sys; from chainsim.testing import black_box; black_box.recover(sys.argv[1])"
+READ: Final = f"import sys; from {__name__} import recover; recover(sys.argv[1])"
 WAIT: Final = 'read -r _; test -s "$1" && shift && exec "$@"'
 """The watchdog script: ``read`` returns when the test process ends and its pipe closes."""
 

@@ -275,7 +275,10 @@ def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_
 def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) -> None:
     long = ("workload[0].stop=900s", "duration=1000s")
     # Print progress at every callback instead of every few seconds.
-    program = "from chainsim.cli import main, progress; progress.LINE_NS = 1; main()"
+    program = (
+        "from chainsim.cli import main; from chainsim.cli.common import progress; "
+        "progress.LINE_NS = 1; main()"
+    )
     arguments = [word for change in long for word in ("--set", change)]
     process = subprocess.Popen(
         [sys.executable, "-c", program, "run", small, "--json", *arguments],

@@ -50,7 +50,9 @@ def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
 def test_tools_of_a_clone_exit_2_with_advice_in_an_installed_package(
     chainsim: Chainsim, command: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(installation, "__file__", "site-packages/chainsim/cli/installation.py")
+    monkeypatch.setattr(
+        installation, "__file__", "site-packages/chainsim/cli/common/installation.py"
+    )
     done = chainsim(command)
     assert done.returncode == 2
     assert "run it from the root of a clone" in done.stderr

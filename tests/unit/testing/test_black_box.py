@@ -103,7 +103,7 @@ def test_run_killed_with_its_watchdog_is_recovered_by_the_next_pytest_run(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     """Stopping a container kills both processes."""
-    shell = "from chainsim.testing import black_box; black_box._open.shell.kill()"
+    shell = "from chainsim.testing.failure_reports import black_box; black_box._open.shell.kill()"
     output = run(tmp_path, HANGS.format(how=f"{shell}; {SELF.format('SIGKILL')}"))
     assert "replay" not in output
     (left,) = (tmp_path / "runs").iterdir()
