@@ -63,6 +63,15 @@ def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: s
     assert not missing, " ".join(missing)
 
 
+@pytest.mark.slow
+def test_dotted_names_in_the_manuals_of_the_two_latest_releases_still_resolve() -> None:
+    """The file lists those of 0.16.0 and 0.17.0 that their own release could resolve."""
+    released = (STORED / "dotted_names.txt").read_text("utf-8").split()
+    assert len(released) > 50
+    for name in released:
+        resolve_name(name)
+
+
 def test_later_releases_add_public_names_only_through_the_public_api_page() -> None:
     assert releases_with("documented.txt")[-1] == LAST_DOCUMENTED
 
