@@ -1,8 +1,10 @@
-"""Executes one request: checks its envelope and access rights, then calls its handler."""
+"""Executes one request: checks its envelope and access rights, then calls its handler.
+
+The table ``HANDLERS``, at the end of this file, names the handler of each transaction type.
+"""
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -10,20 +12,25 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger.compliance import parties
+from nodes.ledger import noop
+from nodes.ledger.compliance import claims, halts, licensing, limits, minters, parties
 from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.governance import evidence, upgrade, validators
+from nodes.ledger.issuance import (
+    auction,
+    auction_outcome,
+    commodity,
+    offer_settlement,
+    offers,
+    sealed_bids,
+    series,
+)
 from nodes.ledger.request_checks import access, approvals, references, units
 from nodes.ledger.request_checks.unknown_rules import later_upgrade
+from nodes.ledger.servicing import coupons, days, holidays, redemption
+from nodes.ledger.settlement import credit, dvp, matching, payments, queue, restraint, tax
 from nodes.ledger.store.kinds import PARTY
-from nodes.ledger.transactions import (
-    BODIES,
-    Body,
-    KeyRotate,
-    RulesUpgrade,
-    Transaction,
-    decode,
-    decode_under,
-)
+from nodes.ledger.transactions import KeyRotate, RulesUpgrade, Transaction, decode, decode_under
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import (
     E_CHAIN,
@@ -39,24 +46,6 @@ from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Party
 from nodes.ledger.values.replies import ReplyScope
 from nodes.ledger.versions import LATEST_RULES
-
-
-def handler_of(body: type[Body]) -> Callable[[TxContext, Any], None]:
-    """Find the handler of a transaction body class: the function ``(ctx, body)`` in its module."""
-    found = [
-        function
-        for name, function in vars(inspect.getmodule(body)).items()
-        if inspect.isfunction(function)
-        and not name.startswith("_")
-        and list(function.__annotations__) == ["ctx", "body", "return"]
-        and function.__annotations__["body"] in (body, body.__name__)
-    ]
-    assert len(found) == 1, f"{body.__module__} needs one handler (ctx, body: {body.__name__})"
-    return found[0]
-
-
-HANDLERS: Final = {name: handler_of(body) for name, body in BODIES.items()}
-"""The handler of each transaction type, called after the access check."""
 
 MALFORMED: Final = "?"
 """Type in the receipt of an operation that can't be decoded."""
@@ -192,3 +181,75 @@ def _cosigners(
             raise Refused(E_SIG, "a co-signature is not under its party's registered key")
         found[party.id] = party
     return tuple(found.values())
+
+
+HANDLERS: Final[dict[str, Callable[[TxContext, Any], None]]] = {
+    "ACCOUNT_OPEN": parties.open_account,
+    "ASSET_REGISTER": series.register_asset,
+    "AUCTION_ALLOT": auction_outcome.allot,
+    "AUCTION_CLOSE": auction.close,
+    "AUCTION_OPEN": auction.open_auction,
+    "AUCTION_SETTLE": auction_outcome.settle,
+    "BID": auction.take_bid,
+    "BID_COMMIT": sealed_bids.commit,
+    "BID_REVEAL": sealed_bids.reveal,
+    "CASH_BURN": payments.burn_cash,
+    "CASH_MINT": payments.mint_cash,
+    "CLAIM_ADD": claims.add,
+    "CLAIM_REVOKE": claims.revoke,
+    "COLLATERAL_SET": credit.set_collateral,
+    "COMMODITY_MINT": commodity.mint,
+    "COMMODITY_REDEEM": commodity.redeem,
+    "COUPON_DECLARE": coupons.declare,
+    "COUPON_PAY": coupons.pay,
+    "CREDIT_DRAW": credit.draw,
+    "CREDIT_REPAY": credit.repay,
+    "DAY_OPEN": days.open_day,
+    "DVP_ACCEPT": dvp.accept,
+    "DVP_CANCEL": dvp.cancel,
+    "DVP_MATCH": matching.match,
+    "DVP_PROPOSE": dvp.propose,
+    "DVP_SETTLE": dvp.settle,
+    "EVIDENCE": evidence.submit,
+    "FORCED_TRANSFER": restraint.forced_transfer,
+    "FREEZE": restraint.freeze,
+    "FX_FIX": days.fix_fx,
+    "GOAML_ATTEST": licensing.attest_goaml,
+    "HOLIDAYS_ADD": holidays.add,
+    "KEY_RECOVER": parties.recover_key,
+    "KEY_ROTATE": parties.rotate_key,
+    "LICENCE_SET": licensing.set_licence,
+    "MINTER_AUTHORISE": minters.authorise,
+    "MINTER_REVOKE": minters.revoke,
+    "NOOP": noop.accept,
+    "OFFER_CLOSE": offers.close,
+    "OFFER_OPEN": offers.open_offer,
+    "OFFER_SETTLE": offer_settlement.settle,
+    "PARTY_BAR": parties.bar,
+    "PARTY_READMIT": parties.readmit,
+    "PARTY_REGISTER": parties.register,
+    "PAUSE": restraint.pause,
+    "PAYMENT_CANCEL": queue.cancel,
+    "PAYMENT_QUEUE": queue.enqueue,
+    "PRICE_FIX": days.fix_price,
+    "RATE_FIX": coupons.fix_rate,
+    "REDEEM": redemption.redeem,
+    "REGULATIONS_COMMENCE": licensing.commence_regulations,
+    "RULES_UPGRADE": upgrade.upgrade,
+    "SECP_INCORPORATE": licensing.incorporate,
+    "SECURITIES_CANCEL": redemption.cancel,
+    "SERIES_DEFINE": series.define_series,
+    "SERIES_HALT": halts.halt,
+    "SERIES_RESTRICT": limits.restrict,
+    "SERIES_RESUME": halts.resume,
+    "SUBSCRIBE": offers.subscribe,
+    "TAX_RATE_SET": tax.set_rate,
+    "TENDER": offers.tender,
+    "TRANSFER": payments.transfer,
+    "UNFREEZE": restraint.unfreeze,
+    "UNPAUSE": restraint.unpause,
+    "VALIDATOR_UPDATE": validators.update,
+    "VAULT_ATTEST": commodity.attest,
+    "VAULT_REPORT": commodity.report,
+}
+"""The handler of each transaction type, which ``execute`` calls after the access check."""

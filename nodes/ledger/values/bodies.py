@@ -133,7 +133,7 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     """Base class of the type-specific part of a transaction.
 
     A body is data only, because the audit imports it. Its module lists it in ``__all__`` and has
-    its handler: the one public function ``(ctx, body)`` whose ``body`` has this class.
+    its handler, a function ``(ctx, body)`` that ``request_execution.HANDLERS`` lists.
     """
 
     DEAL: ClassVar[DealStep | None]

@@ -5,8 +5,8 @@ from __future__ import annotations
 import inspect
 from types import CodeType
 
-from nodes.ledger.request_execution import handler_of
-from nodes.ledger.transactions import BODIES, TRANSFERS, types_with
+from nodes.ledger.request_execution import HANDLERS
+from nodes.ledger.transactions import TRANSFERS, types_with
 
 # fmt: off
 FOLLOWS_A_DATED_TYPE = {
@@ -48,7 +48,7 @@ def reads_the_date(handler) -> bool:
 
 
 def test_every_type_that_reads_the_business_date_says_whether_it_needs_one():
-    readers = {name for name, body in BODIES.items() if reads_the_date(handler_of(body))}
+    readers = {name for name, handler in HANDLERS.items() if reads_the_date(handler)}
     explained = FOLLOWS_A_DATED_TYPE | DATED_BY_A_RULE | WORKS_WITHOUT_A_DAY
     assert readers - explained == types_with("dated")
     assert explained <= readers

@@ -15,10 +15,9 @@ import pytest
 
 import nodes.ledger
 from nodes.ledger import transactions
-from nodes.ledger.context import TxContext
 from nodes.ledger.outcomes.deals import STEPS
 from nodes.ledger.request_checks import access
-from nodes.ledger.request_execution import handler_of
+from nodes.ledger.request_execution import HANDLERS
 from nodes.ledger.transactions import BODIES, Body, Trait, types_with
 from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.receipts import SYSTEM_TYPES
@@ -50,23 +49,22 @@ def test_roles_csv_names_only_known_roles_cosigners_and_licences() -> None:
         assert set(row.licence_states) <= set(get_args(Licence)), row
 
 
-class Unhandled(Body, frozen=True):
-    pass
+def functions_that_handle(body: type[Body]) -> list[object]:
+    """The public functions ``(ctx, body)`` in the module of ``body`` that take this class."""
+    signature = {"ctx": "TxContext", "body": body.__name__, "return": "None"}
+    functions = inspect.getmembers(inspect.getmodule(body), inspect.isfunction)
+    return [
+        function
+        for name, function in functions
+        if not name.startswith("_") and function.__annotations__ == signature
+    ]
 
 
-class Ambiguous(Body, frozen=True):
-    pass
-
-
-def _helper(ctx: TxContext, body: Unhandled) -> None: ...
-def first(ctx: TxContext, body: Ambiguous) -> None: ...
-def second(ctx: TxContext, body: Ambiguous) -> None: ...
-
-
-@pytest.mark.parametrize("body", [Unhandled, Ambiguous])
-def test_body_without_exactly_one_public_handler_is_rejected(body: type[Body]) -> None:
-    with pytest.raises(AssertionError, match=f"needs one handler .*{body.__name__}"):
-        handler_of(body)
+def test_every_type_has_exactly_one_handler_which_takes_its_body() -> None:
+    assert list(HANDLERS) == list(BODIES), "list each type in HANDLERS, in alphabetical order"
+    for name, body in BODIES.items():
+        advice = f"{name} needs one handler (ctx, body: {body.__name__}) beside its body"
+        assert functions_that_handle(body) == [HANDLERS[name]], advice
 
 
 def test_modules_with_handlers_export_only_data_types() -> None:
