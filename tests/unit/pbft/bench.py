@@ -14,6 +14,7 @@ import msgspec
 
 import nodes.host
 from consensus.checkpoint_state import CheckpointState
+from consensus.common.ballot import MORE
 from consensus.crypto import FastScheme, Signer
 from consensus.effects import (
     Area,
@@ -114,8 +115,14 @@ class Host:
             self._apply(effect)
 
     def receive(self, message: Message) -> list[Effect]:
-        """Shorthand for a message arriving now."""
+        """Give the replica a message that arrives now, by the path that the bench uses."""
+        if self.bench.uses_fast_path and self.count(message) != MORE:
+            return []
         return self.handle(Receive(self.bench.now_us, message))
+
+    def count(self, message: Message) -> int:
+        """Offer a message to the fast path, which returns ``MORE`` if ``handle`` must take it."""
+        return self.replica.count(message, self.bench.now_us)
 
     def _apply(self, effect: Effect) -> None:
         match effect:
@@ -193,6 +200,8 @@ class Bench:
     """The replica class."""
     directory: tuple[str, ...] = ()
     """The nodes that a replica also asks when its committee is silent; read when it starts."""
+    uses_fast_path = False
+    """Whether a message goes to ``count`` before ``handle``; ``message_paths.py`` sets it."""
 
     def __init__(self, n: int = 4, **parameters: Any) -> None:
         scheme = self.scheme = FastScheme()

@@ -182,6 +182,25 @@ def test_rule_04_the_primary_sends_no_prepare_and_its_prepare_never_counts(
     assert not sent
 
 
+@pytest.mark.parametrize("is_early", [True, False], ids=["before the proposal", "after it"])
+def test_rule_04_the_primarys_prepare_does_not_count_towards_a_later_quorum(is_early: bool) -> None:
+    """The fast path takes only votes that complete no quorum, so this one arrives well before."""
+    bench = Bench(7)  # A slot is prepared with the PREPAREs of four backups.
+    batch = Batch(0, (bench.request(1),))
+    host = bench["r1"]
+    host.receive(prepare(bench, "r2", batch.digest))
+    from_primary = [pre_prepare(bench, batch), prepare(bench, "r0", batch.digest)]
+    if is_early:
+        from_primary.reverse()
+    for message in from_primary:
+        host.receive(message)
+    host.receive(prepare(bench, "r3", batch.digest))
+    assert not host.reached("prepared")
+    assert host.replica.core.slots[1].prepares.voters(batch.digest) == ("r1", "r2", "r3")
+    host.receive(prepare(bench, "r4", batch.digest))
+    assert host.reached("prepared")
+
+
 def test_rule_04_slot_is_not_prepared_until_the_proposal_arrives(
     bench: Bench, batch: Batch
 ) -> None:

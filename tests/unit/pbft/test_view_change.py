@@ -237,6 +237,23 @@ def test_rule_15_new_view_with_wrong_reproposals_is_rejected_and_reported(bench:
         assert fresh["r2"].replica.view == 2  # it was the pending view: on to the next
 
 
+@pytest.mark.parametrize(("view", "other_view"), [(1, 2), (5, 1)], ids=["later", "earlier"])
+def test_rule_15_new_view_naming_a_view_change_of_another_view_is_rejected_and_reported(
+    bench: Bench, view: int, other_view: int
+) -> None:
+    voters = [
+        view_change(bench, "r0", view),
+        view_change(bench, "r1", view),
+        view_change(bench, "r3", other_view),
+    ]
+    host = bench["r2"]
+    host.receive(new_view(bench, voters, view))
+    for vote in voters:
+        host.receive(vote)
+    assert not host.reached("new-view-entered")
+    assert [(r.kind, r.culprit) for r in host.reports] == [("bogus-new-view", "r1")]
+
+
 def test_rule_15_new_view_without_a_quorum_of_distinct_members_is_rejected(bench: Bench) -> None:
     voters = voters_of(bench)
     for bad in (voters[:2], [voters[0], voters[0], voters[1]]):

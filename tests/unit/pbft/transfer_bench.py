@@ -65,6 +65,10 @@ class ValidatorHost(Host):
         self.carry_out(effects)
         return effects
 
+    def count(self, message: Message) -> int:
+        """Offer a message to the validator's fast path."""
+        return self.validator.count(message, self.bench.now_us)
+
     def _apply(self, effect: Effect) -> None:
         match effect:
             case Persist("blocks", record):
