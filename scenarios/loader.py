@@ -16,6 +16,7 @@ from pathlib import Path
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
+from scenarios.derived_facts import declared
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
@@ -30,7 +31,7 @@ from scenarios.loading.user_notation.scenario_toml import brief_toml, resolved_t
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.plan import needed_days
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped, shipped_text
 from scenarios.syntax.overrides import apply, parse_setting
 from scenarios.syntax.raw import Raw, tables

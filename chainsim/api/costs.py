@@ -20,7 +20,8 @@ from chainsim.studies.planning.horizon import MAX_YEARS, YEAR_DAYS, Period, hori
 from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
 

@@ -30,7 +30,8 @@ from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN
-from scenarios.schema import Scenario, is_long
+from scenarios.derived_facts import is_long
+from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
 SAVED: Final = 10

@@ -27,12 +27,13 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
 from consensus.declaring.lookup import follows_own_order
 from consensus.types import max_byzantine, max_faulty, quorum_size
+from scenarios.derived_facts import declared, seats
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners
-from scenarios.schema import Scenario, Validator, declared, seats
+from scenarios.schema import Scenario, Validator
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.tables.table import ROLES

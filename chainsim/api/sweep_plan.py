@@ -28,9 +28,10 @@ from chainsim.studies.stress.outages.variants import require_figure
 from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
 from nodes.byzantine import is_users
+from scenarios.derived_facts import declared
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis import cheap_genesis, has_assets
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.users_classes import find_attack
 from scenarios.user_code.users_checks import reads_consensus
 

@@ -37,6 +37,7 @@ from consensus.support.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, GuardedMemo, Memo
+from scenarios.derived_facts import seats
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.client import ClientFault
@@ -45,7 +46,7 @@ from scenarios.loading.cross_field_rules.fault_budget import clocks_apart
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import active_parties
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.workload.base import Submission
 
 EXTERNAL_CHUNK: Final = 64

@@ -35,10 +35,11 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.lookup import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
+from scenarios.derived_facts import conduct, configured_bound, followers
 from scenarios.faults.process import Crash
 from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
-from scenarios.schema import Scenario, Validator, conduct, configured_bound, followers
+from scenarios.schema import Scenario, Validator
 from scenarios.tables.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.tables.reliability_spec import Reliability
 from scenarios.values.units import HOUR_US

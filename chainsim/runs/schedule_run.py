@@ -26,7 +26,8 @@ from chainsim.users_protocols.protocol_run.account import Teller
 from chainsim.users_protocols.protocol_run.notation import Notation
 from chainsim.users_protocols.protocol_run.run import run_steps
 from chainsim.users_protocols.protocol_run.tracing import trace
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 
 
 class ScheduledRun:

@@ -12,7 +12,7 @@ from consensus.common.back_off import IDLE_INTERVALS
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.support.lazy import lazy
 from consensus.types import NodeId
-from scenarios import schema
+from scenarios import derived_facts, schema
 
 
 class SimulationError(Exception):
@@ -83,7 +83,7 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
         """A node's hardware settings: the defaults, with the node's overrides applied."""
         machine: Machine = self
         for table, name, value in (
-            schema.own_settings(self.nodes[node]) if node in self.nodes else ()
+            derived_facts.own_settings(self.nodes[node]) if node in self.nodes else ()
         ):
             machine = replace(machine, **{table: replace(getattr(machine, table), **{name: value})})
         return machine

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from consensus.types import Committee, Member, NodeId
+from scenarios.derived_facts import configured_bound, seats
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
-from scenarios.schema import Scenario, configured_bound, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
 
 

@@ -16,8 +16,9 @@ from typing import Final
 
 import msgspec
 
+from scenarios.derived_facts import ledger_nodes
 from scenarios.market.genesis_merge import investors, merged
-from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
+from scenarios.schema import MatrixLatency, Scenario
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key

@@ -8,8 +8,9 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.chain_spec import EntryNodes
+from scenarios.derived_facts import ledger_nodes
 from scenarios.places.cities import client_cities
-from scenarios.schema import ClientSettings, Scenario, Validator, ledger_nodes
+from scenarios.schema import ClientSettings, Scenario, Validator
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.genesis_spec import PartySpec

@@ -7,10 +7,11 @@ from typing import Any, Final
 
 import msgspec
 
+from scenarios.derived_facts import ledger_nodes, light_observers
 from scenarios.faults import Fault
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.membership import council_secretary
-from scenarios.schema import Scenario, ledger_nodes, light_observers
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk

@@ -10,13 +10,14 @@ import msgspec
 from consensus.declaring.lookup import is_external
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.derived_facts import declared, ledger_nodes, light_observers
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis, registration_country
 from scenarios.places.cities import latency_cities
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
-from scenarios.schema import Scenario, declared, ledger_nodes, light_observers
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.genesis_spec import SeriesSpec

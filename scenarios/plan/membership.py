@@ -13,11 +13,12 @@ from typing import Final
 
 from consensus.types import Committee, NodeId, quorum_size
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
+from scenarios.derived_facts import seats
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.seats import register_for_faults
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.values.client_ids import party_of
 from scenarios.workload.base import Submission

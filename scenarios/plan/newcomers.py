@@ -16,9 +16,10 @@ from typing import Final, NamedTuple, cast
 
 from msgspec.structs import replace
 
+from scenarios.derived_facts import ledger_nodes, seats
 from scenarios.market.genesis_merge import merged
 from scenarios.places.cities import client_cities, default_city, latency_cities, party_cities
-from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+from scenarios.schema import Scenario, Validator
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.genesis_spec import PARTY_ROLES, plain_role

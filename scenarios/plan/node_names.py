@@ -11,11 +11,12 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from scenarios.derived_facts import ledger_nodes, light_observers, seats
 from scenarios.market.genesis_merge import merged
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
-from scenarios.schema import Scenario, ledger_nodes, light_observers, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.party_names import NameIndex, distinct_names
 from scenarios.syntax.raw import Raw, named_tables, placed_steps, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from scenarios.derived_facts import followers, seats
 from scenarios.faults.membership import AddValidator
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import governance_verbs, newcomers
-from scenarios.schema import Scenario, Validator, followers, seats
+from scenarios.schema import Scenario, Validator
 from scenarios.syntax.conversion import entries
 
 

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.derived_facts import seats
 from scenarios.plan.context import cheap_context, fault_changes
 from scenarios.plan.newcomers import governance_verbs
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.verbs.register import PlannedChange, Register
 from scenarios.workload.verbs import planner_after
 

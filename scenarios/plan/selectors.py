@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from scenarios.derived_facts import seats
 from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
@@ -12,7 +13,7 @@ from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.owners import owners
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.values.client_ids import client_id
 
 

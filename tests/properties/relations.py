@@ -14,7 +14,8 @@ from chainsim.simulation import empty_sample
 from chainsim.simulation.latency import model_of
 from chainsim.testing.random_scenarios.generator import validated
 from nodes.byzantine import BEHAVIOURS
-from scenarios import schema
+from scenarios import derived_facts
+from scenarios.derived_facts import conduct
 from scenarios.faults import When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Link, Mangle, Partition
@@ -23,7 +24,7 @@ from scenarios.loader import load_text
 from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.places.cities import city_matrix
-from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
+from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.values.units import UNITS, UnitError
@@ -146,7 +147,10 @@ def _as_long_run(scenario: Scenario) -> Scenario:
 @contextmanager
 def as_if_long() -> Iterator[None]:
     """Let runs take the shortcuts of long ones from their start."""
-    with patch.object(schema, "LONG_RUN_US", 0), patch.object(empty_sample, "SAMPLES_BEFORE", 0):
+    with (
+        patch.object(derived_facts, "LONG_RUN_US", 0),
+        patch.object(empty_sample, "SAMPLES_BEFORE", 0),
+    ):
         yield
 
 

@@ -35,9 +35,9 @@ from chainsim.testing.random_scenarios.generator import (
 )
 from chainsim.users_protocols.external import commands
 from consensus.declaring.external import command_of
+from scenarios.derived_facts import followers, light_observers
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml
-from scenarios.schema import followers, light_observers
 from scenarios.workload.market import Market
 from tests.properties.figure_relations import FIGURE_RELATIONS
 from tests.properties.generated import alarms, run

@@ -71,7 +71,7 @@ def load(
     if ":" in scenario.consensus.protocol:
         from chainsim.explore.generate.budget import Usage
         from chainsim.runs.users_code.variants import lost_checks_note
-        from scenarios.schema import declared
+        from scenarios.derived_facts import declared
 
         for index, fault in enumerate(scenario.faults):
             if not declared(scenario).has_disk and Usage(scenario).revives(fault):

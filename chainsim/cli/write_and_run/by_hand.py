@@ -11,11 +11,11 @@ from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
+from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import shipped
 from scenarios.loading.stage1_read.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
 from scenarios.loading.stage1_read.fault_line import EXAMPLES
 from scenarios.market.genesis_merge import merged
-from scenarios.schema import ledger_nodes
 from scenarios.support import shell
 from scenarios.support.short_lists import listed
 from scenarios.syntax.overrides import parse_setting

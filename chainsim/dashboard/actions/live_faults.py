@@ -21,13 +21,14 @@ from consensus.declaration import Declaration
 from consensus.declaring.external import Packet
 from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, Behaviour
+from scenarios.derived_facts import declared
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.loading.cross_field_rules.fault_budget import committees, hostile_count
 from scenarios.loading.cross_field_rules.rules import selectable_cities
 from scenarios.plan.selectors import corruptible
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
 FaultFactory = Callable[[str, int], Fault]

@@ -17,13 +17,14 @@ from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from nodes.block import Block
+from scenarios.derived_facts import LONG_RUN_US
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import LONG_RUN_US, Validator
+from scenarios.schema import Validator
 from scenarios.syntax.party_names import distinct_names, obscured_names
 
 MAX_NAME_CELLS: Final = 24

@@ -41,7 +41,8 @@ from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
-from scenarios.schema import LONG_RUN_US, Scenario
+from scenarios.derived_facts import LONG_RUN_US
+from scenarios.schema import Scenario
 
 MIN_AXIS_US: Final = 30_000_000
 WINDOWS_US: Final = (5_000_000, 10_000_000, 20_000_000)

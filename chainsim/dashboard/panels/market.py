@@ -17,7 +17,7 @@ from chainsim.dashboard.panels.rows import Row, Span, cells, row, span
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording.settlements import money as amounts
 from chainsim.results.wording.settlements import rounded
-from scenarios.schema import LONG_RUN_US
+from scenarios.derived_facts import LONG_RUN_US
 
 AMOUNT: Final = 18
 """The width of a column of amounts."""

@@ -15,7 +15,7 @@ from chainsim.dashboard.sentences.wording import sentence, step_words
 from chainsim.support import wall_clock
 from chainsim.support.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
-from scenarios.schema import is_long
+from scenarios.derived_facts import is_long
 from scenarios.values.units import UnitError
 
 

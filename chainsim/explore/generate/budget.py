@@ -23,6 +23,7 @@ from msgspec.structs import replace
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
+from scenarios.derived_facts import declared, ledger_nodes
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault
 from scenarios.faults.clock import CLOCK_FAULTS
@@ -41,7 +42,7 @@ from scenarios.market.committee import listed_leaders
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
-from scenarios.schema import Scenario, declared, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.values.client_ids import client_id
 from scenarios.workload.script import Script

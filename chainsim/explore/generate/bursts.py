@@ -18,11 +18,12 @@ from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.early_end import ended_early
 from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
+from scenarios.derived_facts import is_long
 from scenarios.faults import Fault
 from scenarios.faults.windows import windows
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, is_long
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.requests import Requests

@@ -12,10 +12,11 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of
 from consensus.declaration import Declaration
 from consensus.declaring.external import Packet
 from nodes.hostile_clients import ATTACKS
+from scenarios.derived_facts import declared
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.market.genesis import has_assets
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 def excluded_kinds(protocol: Declaration) -> dict[str, str]:

@@ -19,13 +19,14 @@ from chainsim.explore.generate.model import (
     resized,
     table_of,
 )
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
-from scenarios.schema import Scenario, UniformLatency, declared
+from scenarios.schema import Scenario, UniformLatency
 from scenarios.support.rng import Stream
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.explore_spec import Policy

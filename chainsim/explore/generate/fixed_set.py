@@ -11,8 +11,9 @@ from chainsim.support.guard import Guard
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.protocol import Environment
 from nodes.validator import Validator
+from scenarios.derived_facts import declared
 from scenarios.market.genesis import make_genesis
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 
 DEPTH: Final = 5

@@ -7,10 +7,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import max_faulty
+from scenarios.derived_facts import declared
 from scenarios.market.committee import listed_leaders
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 LIST_CHANCE: Final = 150_000

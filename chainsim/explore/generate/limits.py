@@ -14,10 +14,11 @@ from chainsim.explore.generate.model import FaultModel, cast_of, is_slow
 from consensus.parameters import DEFAULT_LIMITS, Parameters
 from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
+from scenarios.derived_facts import declared
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.places.cities import investor_cities
-from scenarios.schema import ConsensusLimits, Scenario, declared
+from scenarios.schema import ConsensusLimits, Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.tables.settings import settings_of

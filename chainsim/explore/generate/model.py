@@ -17,12 +17,13 @@ from consensus.declaring.lookup import declaration_of
 from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.sampling import Drawn
+from scenarios.derived_facts import declared
 from scenarios.market.committee import keyless_committee, listed_leaders
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.selectors import selected
-from scenarios.schema import Scenario, UniformLatency, Validator, declared
+from scenarios.schema import Scenario, UniformLatency, Validator
 from scenarios.tables.explore_spec import Explore
 from scenarios.tables.genesis_spec import PARTY_ROLES
 

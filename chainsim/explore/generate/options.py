@@ -19,12 +19,13 @@ from chainsim.explore.generate.faults.view_changes import requests_across_hold
 from chainsim.explore.generate.limits import has_room, may_shrink_windows
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, table_of
 from chainsim.runs.assembly.settings import world_settings
+from scenarios.derived_facts import conduct, declared
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import Skew
 from scenarios.faults.membership import RotateKey
 from scenarios.faults.network import Isolate
 from scenarios.faults.process import Restart, SlowCpu
-from scenarios.schema import Scenario, conduct, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.qbft_spec import Qbft
 

@@ -11,8 +11,9 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
+from scenarios.derived_facts import declared
 from scenarios.faults.byzantine import ALTER
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 PERCENT: Final = PPM // 100

@@ -19,9 +19,10 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.replay import Recovery
 from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
+from scenarios.derived_facts import declared
 from scenarios.faults.byzantine import ALTER
 from scenarios.market.committee import keyless_committee
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream, derive
 
 SETUP_EVENTS: Final = 50

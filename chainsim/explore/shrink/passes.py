@@ -19,19 +19,12 @@ from chainsim.explore.generate.leaders import with_leaders
 from chainsim.explore.generate.model import without_lost_nodes
 from consensus.types import max_faulty
 from nodes.byzantine import traits_of
+from scenarios.derived_facts import conduct, declared
 from scenarios.faults import Fault
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import of_workload, plan_of
-from scenarios.schema import (
-    ClientSettings,
-    Consensus,
-    ConsensusLimits,
-    Disk,
-    Scenario,
-    conduct,
-    declared,
-)
+from scenarios.schema import ClientSettings, Consensus, ConsensusLimits, Disk, Scenario
 from scenarios.support.keys import Keys
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.values.units import HOUR_US

@@ -24,8 +24,9 @@ from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, ru
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import Abandoned, checkpoint, grace, left_s, time_limit
 from consensus.types import max_byzantine
+from scenarios.derived_facts import declared
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 OTHER_SEEDS: Final = 12
 """Seeds that are tried with a smaller scenario once nothing smaller fails under the original

@@ -16,9 +16,10 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import checkpoint
 from consensus.messages import Message, Reply, Request
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 class _Overtime(Exception):

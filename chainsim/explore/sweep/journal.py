@@ -25,8 +25,9 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
+from scenarios.derived_facts import is_long
 from scenarios.loader import resolved_toml
-from scenarios.schema import Scenario, is_long
+from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
 FORMAT: Final = 2

@@ -42,10 +42,11 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.replies import MAX_NUMBER
+from scenarios.derived_facts import declared
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission

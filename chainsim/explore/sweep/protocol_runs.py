@@ -26,8 +26,9 @@ from chainsim.users_protocols.protocol_run.replay import scenario_of
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.external import Packet, command_of
 from consensus.declaring.lookup import is_external
+from scenarios.derived_facts import declared
 from scenarios.loader import resolved_toml
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 EVENTS: Final = 40_000
 """A seed starts no run after this many events, trials included. They take twice as long as a full

@@ -28,7 +28,7 @@ from chainsim.explore.sweep.untried import (
 from chainsim.explore.sweep.worst import Worst
 from chainsim.support.exit_codes import ExitCode, decisive
 from consensus.declaring.external import command_of
-from scenarios.schema import declared
+from scenarios.derived_facts import declared
 
 
 class SweepReport(msgspec.Struct, frozen=True, kw_only=True):

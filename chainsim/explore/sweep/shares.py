@@ -18,8 +18,9 @@ from chainsim.explore.generate.strategies.stale import stale_kinds
 from chainsim.explore.protocol.moves import allowed_moves
 from chainsim.explore.sweep.job import Job
 from consensus.declaring.lookup import is_external
+from scenarios.derived_facts import declared
 from scenarios.market.genesis import has_assets
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 TIMED: Final = "swarm"
 """The strategy of a seed's plain run, whose faults start at drawn times."""

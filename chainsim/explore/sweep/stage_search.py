@@ -22,7 +22,8 @@ from chainsim.explore.sweep.outcome import Outcome, in_sweep, of_series, run_sce
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 RUNS: Final = 12

@@ -29,9 +29,10 @@ from consensus.declaring.external import Packet
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import max_byzantine
 from nodes.byzantine import is_users
+from scenarios.derived_facts import declared
 from scenarios.faults.byzantine import ALTER
 from scenarios.plan.context import cheap_context
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.user_code.users_code import users_code
 from scenarios.workload.market.scope import drawn_kinds, excluded_features

@@ -13,11 +13,12 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
+from scenarios.derived_facts import own_values, simulated_quorum
 from scenarios.faults import Fault
 from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
 from scenarios.places.sites import simulated_sites
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, own_values, simulated_quorum
+from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
 from scenarios.tables.expect_spec import Expect
 

@@ -21,8 +21,9 @@ from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
+from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import resolved_toml
-from scenarios.schema import Observer, Scenario, Validator, ledger_nodes
+from scenarios.schema import Observer, Scenario, Validator
 from scenarios.tables.table import Name
 
 SUCCESSOR: Final = "successor.json"

@@ -22,10 +22,11 @@ from chainsim.results.figures.validators.coalitions import (
     to_hold_lead,
 )
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
+from scenarios.derived_facts import configured_bound
 from scenarios.market.committee import listed_leaders
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.owners import named_owners
-from scenarios.schema import Scenario, Validator, configured_bound
+from scenarios.schema import Scenario, Validator
 from scenarios.support.short_lists import capped
 from scenarios.values.units import show_duration
 

@@ -13,9 +13,10 @@ from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, is_foreseen
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 def turns_validators(scenario: Scenario, fault: Fault) -> bool:

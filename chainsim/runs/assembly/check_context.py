@@ -19,9 +19,10 @@ from nodes.chain_spec import padding
 from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
+from scenarios.derived_facts import light_observers, own_values
 from scenarios.loading.cross_field_rules.fault_budget import total_clock_error_us
 from scenarios.plan.watching import watch_list
-from scenarios.schema import Scenario, light_observers, own_values
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.values.units import CLOCK_DAY_US

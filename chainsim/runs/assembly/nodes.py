@@ -34,13 +34,14 @@ from nodes.ledger.memo import Memo
 from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
 from scenarios import schema
+from scenarios.derived_facts import light_observers
 from scenarios.places.cities import client_cities, default_city, investor_cities
 from scenarios.places.sites import NEAREST, party_standbys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.watching import WatchList, watch_list
-from scenarios.schema import Observer, Scenario, light_observers
+from scenarios.schema import Observer, Scenario
 from scenarios.support.keys import Keys
 from scenarios.values.client_ids import client_id
 from scenarios.workload.base import Submission

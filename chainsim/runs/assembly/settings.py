@@ -14,7 +14,7 @@ from consensus.protocol import Parameters
 from nodes.chain_spec import ChainSpec, Clients
 from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis
-from scenarios import schema
+from scenarios import derived_facts
 from scenarios.places.sites import entry_nodes
 from scenarios.schema import Scenario
 from scenarios.syntax.tuning import tuning
@@ -30,7 +30,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
         protocol=scenario.consensus.protocol,
         tuning=own_tuning(scenario),
         observers=frozenset(observer.id for observer in scenario.observers),
-        directory=tuple(node.id for node in schema.ledger_nodes(scenario)),
+        directory=tuple(node.id for node in derived_facts.ledger_nodes(scenario)),
         clients=scenario.clients or Clients(),
         entry_nodes=entry_nodes(scenario),
         quick_handover=scenario.as_release != "0.13.0",
@@ -54,7 +54,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
     """The scenario's settings for the simulated network, CPUs and disks."""
     shared = parameters(scenario)
     patience_us = scenario.clients and scenario.clients.patience
-    empty_us = schema.conduct(scenario).empty_block_us
+    empty_us = derived_facts.conduct(scenario).empty_block_us
     settings = WorldSettings(
         seed=scenario.seed,
         network=scenario.network,
@@ -67,7 +67,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         empty_block_us=0 if empty_us is None else max(empty_us, shared.block_interval_us),
         checkpoint_interval=shared.checkpoint_interval,
         skip_idle=scenario.skip_idle is not False,
-        estimates_from_us=schema.LONG_RUN_US,
+        estimates_from_us=derived_facts.LONG_RUN_US,
         answer_us=shared.answer_us,
         # After an outage, a client has to retransmit before it can get its result.
         patience_us=patience_us or max_retry_us(shared) + shared.answer_us,
@@ -75,7 +75,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         release_ignores_hold_until=scenario.as_release in ("0.13.0", "0.14.0"),
     )
     # A saved test must skip as its original did, wherever it ends.
-    is_long = (scenario.plan_until or scenario.duration) > schema.LONG_RUN_US
+    is_long = (scenario.plan_until or scenario.duration) > derived_facts.LONG_RUN_US
     # Without estimates, these runs would skip nothing in their first hour.
     if is_long and (settings.is_unreliable or allows_skipping(scenario.consensus.protocol)):
         return replace(settings, estimates_from_us=0)

@@ -41,12 +41,13 @@ from nodes.byzantine.users import UsersBehaviour
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
+from scenarios.derived_facts import configured_bound
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import price_days, submissions
-from scenarios.schema import Scenario, configured_bound
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.support.users_classes import find_attack
 from scenarios.workload.base import Submission

@@ -7,7 +7,8 @@ from chainsim.support.text.quantities import seconds
 from consensus.declaring.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size
-from scenarios.schema import Scenario, configured_bound, declared
+from scenarios.derived_facts import configured_bound, declared
+from scenarios.schema import Scenario
 from scenarios.tables.settings import settings_of
 
 

@@ -24,8 +24,9 @@ from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Member, NodeId
+from scenarios.derived_facts import declared
 from scenarios.market.committee import keyless_committee
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 
 

@@ -14,13 +14,14 @@ from msgspec.structs import replace
 from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.live_business.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from nodes.ledger.transactions import Transaction
+from scenarios.derived_facts import is_long, last_planned_us
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import ClockFault
 from scenarios.loading.cross_field_rules.fault_budget import within_fault_budget
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, is_long, last_planned_us
+from scenarios.schema import Scenario
 from scenarios.verbs.spec import ANY_CODE, Verb
 from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step

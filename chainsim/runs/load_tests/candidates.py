@@ -18,7 +18,8 @@ from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import percent
 from consensus.limits import BATCH_BYTES
 from consensus.types import NodeId
-from scenarios.schema import Scenario, own_values
+from scenarios.derived_facts import own_values
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.syntax.overrides import parse_path
 

@@ -14,13 +14,14 @@ from consensus.declaring.external import command_of
 from consensus.declaring.leader_timeout import leader_timeout
 from consensus.declaring.lookup import is_external
 from consensus.types import quorum_size
+from scenarios.derived_facts import configured_bound, declared, is_long
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows
 from scenarios.market.committee import keyless_committee
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, configured_bound, declared, is_long
+from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
 from scenarios.workload.steady import Steady
 

@@ -33,11 +33,12 @@ from nodes.ledger.transactions import (
 from nodes.ledger.values.bodies import Money
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Account
+from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
-from scenarios.schema import Scenario, conduct, ledger_nodes, seats
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.party_names import distinct_names
 from scenarios.tables.expect_spec import Expect

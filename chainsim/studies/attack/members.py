@@ -8,6 +8,7 @@ from typing import Final
 from chainsim.results.figures.validators.coalitions import require_correct_quorum
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
+from scenarios.derived_facts import declared, ledger_nodes, seats
 from scenarios.errors import did_you_mean
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import OWNER, group_selectors, owner_of
@@ -15,7 +16,7 @@ from scenarios.places.sites import entry_nodes
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners
 from scenarios.plan.selectors import selected
-from scenarios.schema import Scenario, declared, ledger_nodes, seats
+from scenarios.schema import Scenario
 
 
 def groups_of(scenario: Scenario) -> dict[str, list[str]]:

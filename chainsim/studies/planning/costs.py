@@ -39,8 +39,9 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
+from scenarios.derived_facts import conduct
 from scenarios.plan.timetable import Timetable, timetable_of
-from scenarios.schema import Scenario, conduct
+from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 
 __all__ = ["YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]

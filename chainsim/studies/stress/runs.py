@@ -26,8 +26,9 @@ from chainsim.studies.stress.selection import critical_institutions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import POLL_S, checkpoint
 from consensus.types import max_byzantine
+from scenarios.derived_facts import declared, seats
 from scenarios.loading.user_notation.scenario_toml import written
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario
 
 T = TypeVar("T")
 Progress = Callable[[int, int], None]

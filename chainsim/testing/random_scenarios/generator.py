@@ -25,7 +25,7 @@ from chainsim.testing.random_scenarios.participants import with_participants
 from chainsim.testing.random_scenarios.recovery import with_recovery
 from consensus.declaring.lookup import declaration_of
 from consensus.types import quorum_size
-from scenarios import schema
+from scenarios import derived_facts, schema
 from scenarios.loader import load_text, resolved_toml
 from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
 from scenarios.market.committee import keyless_committee
@@ -97,7 +97,7 @@ def ends_without_quorum(scenario: Scenario) -> bool:
     """Whether the permanent crashes of a generated scenario leave less than a quorum running."""
     crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
     dead = {id_ for crash in crashes for id_ in crash.selectors()}
-    quorum = quorum_size(len(scenario.validators), schema.declared(scenario).fault_bound)
+    quorum = quorum_size(len(scenario.validators), derived_facts.declared(scenario).fault_bound)
     return sum(validator.id not in dead for validator in scenario.validators) < quorum
 
 
@@ -320,7 +320,7 @@ def _service_us(scenario: Scenario) -> int:
     """A lower bound on the time that one transfer occupies the leader's CPU or link."""
     payload_bytes = scenario.clients.payload_bytes if scenario.clients else 0
     bits = (MESSAGE_BITS + 8 * payload_bytes) * (len(scenario.validators) - 1)
-    first = schema.declared(scenario).leader_of(keyless_committee(scenario), 0)
+    first = derived_facts.declared(scenario).leader_of(keyless_committee(scenario), 0)
     cpu, leader = scenario.cpu, next(node for node in scenario.validators if node.id == first)
     cores = (leader.cpu and leader.cpu.cores) or cpu.cores or 1
     bandwidth = leader.bandwidth or scenario.network.bandwidth

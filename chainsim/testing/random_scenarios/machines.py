@@ -11,7 +11,8 @@ from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.random_scenarios.faults import spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
-from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator
 from scenarios.support.rng import Stream
 from scenarios.values.units import SECOND_US
 

@@ -15,9 +15,10 @@ from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.random_scenarios.faults import end_us, spread
 from chainsim.testing.random_scenarios.machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
+from scenarios.derived_facts import conduct, declared
 from scenarios.faults import FAULTS
 from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
-from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
+from scenarios.schema import ConsensusLimits, Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import CrowdSpec
 from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US

@@ -20,7 +20,8 @@ from chainsim.users_protocols.protocol_run.programs.node_program import NodeProg
 from chainsim.users_protocols.protocol_run.programs.pipe_program import PipeProgram
 from chainsim.users_protocols.protocol_run.programs.program import Effects, Program
 from consensus.declaring.external import command_of
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as steps
 
 MAX_EVENTS: Final = 200_000

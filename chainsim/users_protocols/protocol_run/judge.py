@@ -19,8 +19,9 @@ from consensus.declaring.external import INVALID_DECISION, token_of
 from consensus.effects import Claim, Milestone
 from consensus.messages import NULL_DIGEST
 from consensus.protocol import Parameters
+from scenarios.derived_facts import declared
 from scenarios.market.committee import keyless_committee
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 class _Decisions(Agreement):

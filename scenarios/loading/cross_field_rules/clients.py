@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from consensus.types import quorum_size, weak_quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
+from scenarios.derived_facts import declared, seats
 from scenarios.errors import ScenarioError
 from scenarios.plan.clients import active_parties, room_for_clients, room_problem
 from scenarios.plan.submissions import submissions
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market

@@ -11,6 +11,7 @@ from consensus.errors import ConfigurationError
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES
+from scenarios.derived_facts import declared, ledger_nodes, seats
 from scenarios.errors import Advisory, ScenarioError, did_you_mean, quoted, unknown
 from scenarios.faults import FAULTS
 from scenarios.market.exchange_rates import stated_rates
@@ -18,7 +19,7 @@ from scenarios.market.genesis import decimals_of
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.context import planned_names
 from scenarios.plan.owners import named_owners
-from scenarios.schema import Scenario, declared, ledger_nodes, seats
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.expect_spec import (

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
+from scenarios.derived_facts import conduct, declared, seats
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
 from scenarios.faults.base import is_picked_in_run
@@ -20,7 +21,7 @@ from scenarios.faults.primitives import Pace, Step
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.seats import planned_committees
 from scenarios.plan.selectors import selected
-from scenarios.schema import Scenario, conduct, declared, seats
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.syntax.conversion import entries, whole
 

@@ -8,6 +8,7 @@ from consensus.declaring.lookup import PROTOCOLS, is_withheld
 from consensus.errors import ConfigurationError
 from nodes.byzantine import is_users
 from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.derived_facts import declared, followers, light_observers, seats
 from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
@@ -22,7 +23,7 @@ from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.seats import has_seat_verbs, register_for_faults
 from scenarios.plan.selectors import corruptible
-from scenarios.schema import Scenario, declared, followers, light_observers, seats
+from scenarios.schema import Scenario
 from scenarios.support.users_classes import find_attack
 from scenarios.syntax.conversion import entries, whole
 

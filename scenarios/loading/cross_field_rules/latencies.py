@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final
 
+from scenarios.derived_facts import light_observers
 from scenarios.errors import ScenarioError, printable, quoted, typing_hint
 from scenarios.places.cities import (
     CityMatrix,
@@ -18,7 +19,7 @@ from scenarios.places.cities import (
 )
 from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
-from scenarios.schema import MatrixLatency, Scenario, Validator, light_observers
+from scenarios.schema import MatrixLatency, Scenario, Validator
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY

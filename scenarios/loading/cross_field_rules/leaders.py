@@ -8,12 +8,13 @@ from typing import Final
 from consensus.common.replica import Replica
 from consensus.declaring.lookup import find_protocol, has_own_leader_rule, is_external
 from consensus.errors import ConfigurationError
+from scenarios.derived_facts import declared, seats
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.market.committee import keyless_committee, leaders_picked
 from scenarios.market.genesis_merge import merged
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import whole
 
 PATH: Final = "consensus.leaders"

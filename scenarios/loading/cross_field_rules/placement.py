@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from scenarios.derived_facts import ledger_nodes, seats
 from scenarios.errors import ScenarioError, quoted
 from scenarios.loading.cross_field_rules.similar_names import similar_pairs
 from scenarios.places.cities import client_cities, investor_cities, node_cities, party_cities
@@ -11,7 +12,7 @@ from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import fault_selectors, sending_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, ledger_nodes, seats
+from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key

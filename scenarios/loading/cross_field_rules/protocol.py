@@ -17,9 +17,10 @@ from consensus.errors import ConfigurationError
 from consensus.protocol import Environment, Parameters, QbftOptions
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import Mempool
+from scenarios.derived_facts import declared
 from scenarios.errors import ScenarioError, unknown
 from scenarios.faults.membership import MembershipFault
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import whole

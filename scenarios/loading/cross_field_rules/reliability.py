@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from scenarios.derived_facts import ledger_nodes
 from scenarios.errors import ScenarioError, join, unknown
 from scenarios.market.node_groups import owner_of
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import whole
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind
 

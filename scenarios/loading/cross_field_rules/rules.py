@@ -18,6 +18,7 @@ from consensus.declaring.lookup import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.derived_facts import declared, last_planned_us, ledger_nodes, seats
 from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
@@ -53,7 +54,7 @@ from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import owners
 from scenarios.plan.remedies import names_of
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
-from scenarios.schema import Scenario, Validator, declared, last_planned_us, ledger_nodes, seats
+from scenarios.schema import Scenario, Validator
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.table import SELECTOR_WORDS

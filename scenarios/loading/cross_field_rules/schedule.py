@@ -8,8 +8,9 @@ from msgspec.structs import replace
 
 from consensus.declaring.lookup import is_external
 from consensus.types import max_byzantine
+from scenarios.derived_facts import declared, seats
 from scenarios.errors import ScenarioError, unknown
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import whole
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, Step

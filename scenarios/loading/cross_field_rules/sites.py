@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from scenarios.derived_facts import ledger_nodes, light_observers
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.places.cities import client_cities
 from scenarios.places.sites import NEAREST, addressed_steps, stated_routes, stated_standbys
 from scenarios.plan.newcomers import governance_verbs
-from scenarios.schema import Observer, Scenario, Validator, ledger_nodes, light_observers
+from scenarios.schema import Observer, Scenario, Validator
 from scenarios.syntax.conversion import entries
 from scenarios.syntax.shorthands import city_key
 

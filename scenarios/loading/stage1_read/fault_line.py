@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
+from scenarios.derived_facts import declared
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.loading.cross_field_rules.placement import occupied_cities
@@ -23,7 +24,7 @@ from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
 from scenarios.plan.selectors import with_owners_resolved
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, Plain
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value

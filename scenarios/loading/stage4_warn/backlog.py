@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import quorum_size
+from scenarios.derived_facts import configured_bound
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.market.committee import keyless_committee
@@ -15,7 +16,7 @@ from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.context import cheap_context
 from scenarios.plan.selectors import selected
-from scenarios.schema import Scenario, configured_bound
+from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.transfers import Transfers
 

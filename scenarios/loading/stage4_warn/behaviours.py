@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 from consensus.declaration import Declaration
 from nodes.byzantine import BEHAVIOURS
+from scenarios.derived_facts import declared
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
 
 

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from itertools import islice, pairwise
 from typing import Final
 
-from scenarios.schema import Scenario, conduct
+from scenarios.derived_facts import conduct
+from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US, show_duration, show_rate
 from scenarios.workload.steady import Steady
 

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from consensus.declaration import rotating
 from consensus.declaring.lookup import find_protocol
 from consensus.errors import ConfigurationError
+from scenarios.derived_facts import declared
 from scenarios.errors import AdviceText
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 def unused_order_warnings(scenario: Scenario) -> Iterator[str]:

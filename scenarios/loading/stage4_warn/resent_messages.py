@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from scenarios.derived_facts import declared
 from scenarios.errors import AdviceText
 from scenarios.faults import Fault
 from scenarios.faults.network import Link, Mangle
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 def resent_message_advice(scenario: Scenario) -> Iterator[AdviceText]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from scenarios.derived_facts import is_long
 from scenarios.errors import AdviceText, Advisory, printable
 from scenarios.faults.network import Link
 from scenarios.files.summary import FileSummary, Report
@@ -47,7 +48,7 @@ from scenarios.loading.stage4_warn.resent_messages import resent_message_advice
 from scenarios.loading.stage4_warn.scripted_rates import scripted_rate_warnings
 from scenarios.plan.context import cheap_context
 from scenarios.plan.timetable import timetable_of
-from scenarios.schema import Calendar, Network, Scenario, is_long
+from scenarios.schema import Calendar, Network, Scenario
 from scenarios.syntax.party_names import matches_note
 from scenarios.workload.log import Log
 

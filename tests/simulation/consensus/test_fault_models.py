@@ -17,8 +17,9 @@ from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.trace.quorums import taking_part
 from consensus.types import max_faulty, quorum_size, weak_quorum_size
+from scenarios.derived_facts import seats
 from scenarios.loader import ScenarioErrors, load, load_text
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.simulation.consensus.elections import SCENARIO, check, named, scenario
 from tests.simulation.consensus.raft import Raft

@@ -12,8 +12,8 @@ from consensus.conduct import Conduct, configured
 from consensus.declaration import Declaration
 from consensus.parameters import Parameters
 from consensus.qbft.replica import Replica
+from scenarios.derived_facts import conduct
 from scenarios.loader import load
-from scenarios.schema import conduct
 from tests.sources import ROOT, SOURCES
 
 QBFT_OPTIONS = re.compile(r"(?<=[\w)])(?<!consensus)(?<!settings)\.qbft\b")

@@ -13,8 +13,9 @@ from chainsim.explore.generate.model import cast_of, model_of
 from chainsim.explore.generate.strategies.timed import ADDITIONS
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
+from scenarios.derived_facts import declared
 from scenarios.loader import load
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 Addition = Callable[[Draw, Scenario], Scenario]

@@ -9,7 +9,7 @@ from chainsim import load
 from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.model import behaviours_of, model_of, possible
 from chainsim.explore.sweep.strategies import drawn
-from scenarios.schema import declared
+from scenarios.derived_facts import declared
 
 
 def base_of(protocol):

@@ -13,8 +13,8 @@ from chainsim.testing.random_scenarios.generator import draw_scenario, ends_with
 from chainsim.testing.random_scenarios.machines import with_machines
 from chainsim.testing.strategies import scenarios
 from consensus.types import max_faulty, quorum_size
+from scenarios.derived_facts import conduct
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.schema import conduct
 from scenarios.support.rng import Stream
 from tests.properties.generated import Run
 from tools.acceptance import generated as sweep

@@ -15,8 +15,9 @@ from chainsim.explore.generate.faults.other_nodes import honest_clients
 from chainsim.explore.generate.limits import has_room
 from consensus.common.pacing import LARGE_LOAD
 from consensus.limits import MAX_PAYLOAD_BYTES
+from scenarios.derived_facts import conduct, followers
 from scenarios.faults.network import Link
-from scenarios.schema import ClientSettings, Scenario, conduct, followers
+from scenarios.schema import ClientSettings, Scenario
 from scenarios.support.rng import PPM
 from scenarios.values.units import HOUR_US, SECOND_US
 from scenarios.workload.transfers import Transfers

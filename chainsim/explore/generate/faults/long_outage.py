@@ -16,8 +16,9 @@ from chainsim.explore.generate.limits import has_room
 from chainsim.explore.generate.model import BYZANTINE
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import quorum_size
+from scenarios.derived_facts import conduct, declared, is_long
 from scenarios.faults import FAULTS
-from scenarios.schema import Scenario, conduct, declared, is_long
+from scenarios.schema import Scenario
 
 CHANCE: Final = 100_000
 """Probability (ppm) of such an outage, in the few runs in which it can be skipped."""

@@ -19,6 +19,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_of
+from scenarios.derived_facts import followers, is_long, ledger_nodes, light_observers
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
@@ -28,7 +29,7 @@ from scenarios.faults.process import LateStart
 from scenarios.market.genesis import plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
-from scenarios.schema import Observer, Scenario, followers, is_long, ledger_nodes, light_observers
+from scenarios.schema import Observer, Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.values.client_ids import client_id
 

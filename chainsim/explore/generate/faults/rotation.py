@@ -18,7 +18,8 @@ from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, drawn_as, possible
 from consensus.types import max_byzantine
 from nodes.byzantine.sampling import Drawn
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
 AMONG_OTHER_KINDS: Final = 800_000

@@ -21,12 +21,13 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
+from scenarios.derived_facts import declared
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.loading.stage3_check.implied import uncounted_series, with_workloads
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import by_key, merged
 from scenarios.plan.submissions import context_of, of_workload
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.expect_spec import Expect

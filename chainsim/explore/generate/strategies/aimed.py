@@ -32,11 +32,12 @@ from chainsim.explore.generate.plain import (
     until_last_request,
 )
 from consensus.declaration import Declaration
+from scenarios.derived_facts import conduct, declared
 from scenarios.faults import Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.network import Clog, Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
-from scenarios.schema import Scenario, conduct, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.workload.requests import Requests
 

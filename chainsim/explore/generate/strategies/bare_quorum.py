@@ -22,11 +22,12 @@ from chainsim.explore.generate.limits import has_room, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
 from consensus.messages import Reply, Request
+from scenarios.derived_facts import declared
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import Crash
-from scenarios.schema import ClientSettings, Scenario, declared
+from scenarios.schema import ClientSettings, Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.values.units import HOUR_US
 from scenarios.workload.transfers import Transfers

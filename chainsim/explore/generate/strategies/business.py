@@ -17,12 +17,13 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.bursts import moments_of
 from chainsim.explore.generate.model import FaultModel, cast_of
+from scenarios.derived_facts import declared, is_long
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Link
 from scenarios.faults.process import Pause
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, declared, is_long
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 AFTERMATH: Final = 8

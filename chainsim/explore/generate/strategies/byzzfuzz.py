@@ -22,9 +22,10 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.strategies.schedules import schedule, schedule_kinds
 from consensus.declaration import Declaration
 from consensus.messages import Checkpoint
+from scenarios.derived_facts import declared
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ALTER
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 MOVES: Final = (

@@ -20,9 +20,10 @@ from chainsim.explore.generate.plain import (
     until_last_request,
 )
 from chainsim.explore.generate.strategies.stages import ODDS, StageDrawer
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.faults.stage import Stage
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests

@@ -30,11 +30,12 @@ from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.plain import RECOVERY, plain_cluster
 from consensus.messages import CertifiedBatch, Checkpoint, Commit, NewView, Request
 from nodes.byzantine import traits_of
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests

@@ -19,10 +19,11 @@ from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.strategies.aimed import Aimer, Sending, aimed_kinds, short_run
+from scenarios.derived_facts import declared
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import STALL, ByzantineFault
 from scenarios.faults.network import Mangle
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 RUN_LENGTHS: Final = (10, 14, 18)

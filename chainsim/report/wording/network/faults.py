@@ -18,6 +18,7 @@ from nodes.byzantine import is_users, traits_of
 from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
+from scenarios.derived_facts import conduct
 from scenarios.faults.base import several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
@@ -25,7 +26,7 @@ from scenarios.faults.network import Clog, Link, Mangle, Partition
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.loading.stage4_warn.resent_messages import retransmission_note
-from scenarios.schema import Scenario, conduct
+from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 from scenarios.values.units import PPM
 

@@ -21,7 +21,8 @@ from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
-from scenarios.schema import Scenario, conduct
+from scenarios.derived_facts import conduct
+from scenarios.schema import Scenario
 
 
 def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]:

@@ -27,11 +27,12 @@ from chainsim.support.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
+from scenarios.derived_facts import conduct, configured_bound, seats
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.seats import planned_committees
-from scenarios.schema import Scenario, Validator, conduct, configured_bound, seats
+from scenarios.schema import Scenario, Validator
 from scenarios.tables.expect_spec import Group
 from scenarios.tables.table import ROLES
 

@@ -9,8 +9,9 @@ import msgspec
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.results.values.summary import NodeLine, Term
 from consensus.types import Committee, NodeId, Sequence
+from scenarios.derived_facts import ledger_nodes
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, Validator, ledger_nodes
+from scenarios.schema import Scenario, Validator
 
 
 def lines(

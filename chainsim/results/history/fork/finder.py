@@ -24,7 +24,8 @@ from chainsim.results.values.summary import MisbehaviourLine
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed
 from chainsim.trace.unsafe_quorum import unsafe_quorum
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.derived_facts import ledger_nodes
+from scenarios.schema import Scenario
 
 
 class ForkFinder:

@@ -15,7 +15,8 @@ from chainsim.results.values.window import stated_window
 from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios.schema import Scenario, light_observers
+from scenarios.derived_facts import light_observers
+from scenarios.schema import Scenario
 from scenarios.tables.metrics import ESCAPED, LOAD_FIGURES
 from scenarios.workload.steady import Steady
 

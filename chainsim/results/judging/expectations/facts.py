@@ -25,7 +25,8 @@ from consensus.types import Committee
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account
-from scenarios.schema import Scenario, last_planned_us
+from scenarios.derived_facts import last_planned_us
+from scenarios.schema import Scenario
 from scenarios.verbs.names import Names
 from scenarios.workload import Submission
 

@@ -10,7 +10,8 @@ from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.values.fork import all_culprits
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
-from scenarios.schema import Scenario, declared
+from scenarios.derived_facts import declared
+from scenarios.schema import Scenario
 from scenarios.values.units import show_duration
 
 

@@ -31,7 +31,8 @@ from chainsim.support.text.verbs import (
 from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
-from scenarios.schema import Scenario, is_cut
+from scenarios.derived_facts import is_cut
+from scenarios.schema import Scenario
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import ANY_CODE, Leftover, PlannedVerb
 

@@ -54,8 +54,9 @@ from chainsim.support.text.moments import clock_of
 from consensus.support.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
+from scenarios.derived_facts import is_cut
 from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.schema import Scenario, is_cut
+from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
 

@@ -38,12 +38,13 @@ from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.studies.stress.selection import by_sample, by_setting, quoted, whole_minutes
 from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.prose import first_few, listed
+from scenarios.derived_facts import seats
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import group_selectors
 from scenarios.places.sites import stated_standbys
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import MINUTE_US
 

@@ -25,8 +25,9 @@ from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.prose import listed
+from scenarios.derived_facts import seats
 from scenarios.places.sites import stated_standbys
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting, parse_value
 
 HALT_US: Final = 60_000_000

@@ -9,6 +9,7 @@ from chainsim.report.wording.names import city_name
 from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
+from scenarios.derived_facts import ledger_nodes
 from scenarios.errors import did_you_mean
 from scenarios.loading.cross_field_rules.placement import occupied_cities
 from scenarios.market.committee import keyless_committee
@@ -19,7 +20,7 @@ from scenarios.plan.attackers import client_targets
 from scenarios.plan.clients import active_parties
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.values.units import UnitError
 
 PAIRS: Final = "pairs"

@@ -11,10 +11,11 @@ from chainsim.report.wording.variants.settings import Settings
 from chainsim.studies.stress.findings.reasons import MAX_NAMES
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, plural
+from scenarios.derived_facts import ledger_nodes
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.plan.clients import active_parties
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.tables.standby_spec import Standby
 
 MAX_CLAUSES: Final = 2

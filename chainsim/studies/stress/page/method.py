@@ -19,9 +19,10 @@ from chainsim.studies.stress.search.worst import BUDGET_STEPS
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
+from scenarios.derived_facts import seats
 from scenarios.loading.cross_field_rules.placement import city_warnings
 from scenarios.places.cities import node_cities
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction

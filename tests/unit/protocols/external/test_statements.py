@@ -15,7 +15,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.users_protocols.external import commands
 from consensus.types import Committee, Member
-from scenarios.schema import declared
+from scenarios.derived_facts import declared
 from tests.simulation.consensus import elections as raft
 from tests.unit.dashboard.support import live, screen
 from tests.unit.protocols.external.support import SCENARIO, cli, command, scenario

@@ -1,0 +1,102 @@
+"""Facts that follow from a scenario's fields: its protocol's rules, its length and its nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+import msgspec
+
+from consensus.conduct import Conduct
+from consensus.declaration import Declaration
+from consensus.declaring.lookup import known
+from consensus.protocol import Parameters
+from consensus.types import FaultBound
+from scenarios.schema import Cpu, Disk, Network, Observer, Scenario, Validator
+from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.settings import settings_of
+from scenarios.values.units import HOUR_US
+
+LONG_RUN_US: Final = HOUR_US
+"""The time after which a run is long, and the simulator may estimate its idle time."""
+
+SIMULATED_QUORUM: Final = "consensus.quorum is only for simulations; remove it to run real nodes"
+
+
+def declared(scenario: Scenario) -> Declaration:
+    """The declaration of the scenario's protocol, or PBFT's if the protocol is unknown."""
+    return known(scenario.consensus.protocol)
+
+
+def configured_bound(scenario: Scenario) -> FaultBound:
+    """The protocol's fault bound with ``consensus.quorum``, which validators and figures follow.
+    Fault budgets use the declared bound instead."""
+    return msgspec.structs.replace(declared(scenario).fault_bound, quorum=scenario.consensus.quorum)
+
+
+def simulated_quorum(scenario: Scenario) -> str:
+    """The reason why real nodes refuse the scenario's quorum; empty if it sets none."""
+    return "" if scenario.consensus.quorum is None else SIMULATED_QUORUM
+
+
+def conduct(scenario: Scenario) -> Conduct:
+    """The behaviour that the checks may expect of the scenario's honest validators."""
+    return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
+
+
+def last_planned_us(scenario: Scenario) -> int:
+    """The latest time that a step or a fault may have."""
+    if isinstance(scenario.plan_until, int):
+        return max(scenario.duration, scenario.plan_until)
+    return scenario.duration
+
+
+def is_cut(scenario: Scenario) -> bool:
+    """Whether a run ends before its plan does."""
+    return last_planned_us(scenario) > scenario.duration
+
+
+def is_long(scenario: Scenario) -> bool:
+    """Whether a run may last so long that its cost depends on skipping idle time."""
+    return scenario.duration > LONG_RUN_US
+
+
+def seats(scenario: Scenario) -> list[Validator]:
+    """Return the validators, skipping entries that failed to parse."""
+    validators = entries("validators", scenario.validators, Validator)
+    return [validator for _, validator in validators if whole(validator.id)]
+
+
+def followers(scenario: Scenario) -> list[Observer]:
+    """Return the full (not light) observers, skipping entries that failed to parse."""
+    observers = entries("observers", scenario.observers, Observer)
+    return [o for _, o in observers if whole(o.id) and o.light is not True]
+
+
+def light_observers(scenario: Scenario) -> list[Observer]:
+    """Return the light observers, skipping entries that failed to parse."""
+    observers = entries("observers", scenario.observers, Observer)
+    return [o for _, o in observers if whole(o.id) and o.light is True]
+
+
+def ledger_nodes(scenario: Scenario) -> list[Validator]:
+    """Return the nodes that keep a ledger: validators in proposer order, then full observers."""
+    return [*seats(scenario), *followers(scenario)]
+
+
+def own_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
+    """Yield (table, field, value) for each setting in which a node overrides its scenario."""
+    tables = ("cpu", Cpu, node.cpu), ("disk", Disk, node.disk), ("network", Network, node)
+    for table, cls, own in tables:
+        for name in cls.__struct_fields__:
+            if (value := getattr(own, name, None)) is not None:
+                yield table, name, value
+
+
+def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
+    """Yield (path, node id, setting) for each hardware setting that a node overrides."""
+    for field in ("validators", "observers"):
+        for index, node in enumerate(getattr(scenario, field)):
+            for table, key, _ in own_settings(node):
+                name = f"{table}.{key}".removeprefix("network.")
+                yield f"{field}[{index}].{name}", node.id, name
