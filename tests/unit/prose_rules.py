@@ -9,7 +9,7 @@ PACKAGES = (
     *("results", "report", "checks", "dashboard"),
     *("studies/planning", "studies/stress", "chain/proofs"),
 )
-OUTPUTS = ("api", "cli", "studies/attack")
+OUTPUTS = ("api", "benchmark", "cli", "studies/attack")
 """Further packages under the rule, which have no part in a run's summary."""
 FORMATTERS = ("support/text", "report/wording")
 """The packages whose functions return prose, if they return a string."""
