@@ -5,6 +5,7 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 
 - ``replica``: event dispatch
 - ``core``: shared state, effects, keys, and the hooks that a protocol implements
+- ``states``: the flags of a replica, their transitions, and what each allows
 - ``guard``: the sign guard (rule 24)
 - ``ballot``: vote counting (rules 2 and 32)
 - ``future``: the buffer for early messages (rule 32)

@@ -178,7 +178,7 @@ class CatchUp(ABC, Generic[C]):
         self._ticks_us = self._ticks_us[1], core.now_us
         if not stalled:
             self.back_off.progressed()
-        if missing or not stalled or not core.votes or core.transferring:
+        if missing or not stalled or not core.may.back_off:
             self.back_off.end()
         elif (delay_us := self.back_off.tick()) is not None:
             core.set_timer(STATUS, delay_us)

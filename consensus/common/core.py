@@ -25,6 +25,7 @@ from consensus.certificates import (
 )
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.pacing import Pacer
+from consensus.common.states import StateFlags
 from consensus.effects import (
     Broadcast,
     CancelTimer,
@@ -62,8 +63,11 @@ REPORTS_KEPT: Final = 1024
 """Maximum misbehaviour reports remembered per validator, to avoid duplicates."""
 
 
-class Core(ABC):
-    """Shared state of one replica. The watermarks h and H are ``stable`` and ``high``."""
+class Core(StateFlags, ABC):
+    """Shared state of one replica. The watermarks h and H are ``stable`` and ``high``.
+
+    The flags, such as ``active``, and the permissions in ``may`` are explained in ``states``.
+    """
 
     requests: Requests
     checkpoints: Checkpoints
@@ -83,6 +87,7 @@ class Core(ABC):
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]
     ) -> None:
         """``kinds`` maps each provable kind of misbehaviour to its verifier."""
+        super().__init__()
         self.id: Final = environment.id
         self.chain: Final = environment.chain
         self.parameters: Final = environment.parameters
@@ -118,19 +123,10 @@ class Core(ABC):
 
         self.view: View = 0
         """The active view, or the pending one while ``active`` is false."""
-        self.active = True
         self.stable: Sequence = 0
         self.executed: Sequence = 0
         self.boundary: Sequence | None = None
         """The last slot of this epoch (B), once a committee change is ordered (rule 27)."""
-        self.transferring = False
-        """Whether a later state is being fetched; the replica doesn't vote meanwhile (rule 22)."""
-        self.halted = ""
-        """The reason why this replica halted permanently (rule 33); empty while it runs."""
-        self.muted = ""
-        """Why this replica never votes again but still follows the others (rule 11); else empty."""
-        self.suspect = False
-        """Whether the local state differs from a quorum's, which suspends execution."""
 
     # -- protocol hooks ----------------------------------------------------------------
 
@@ -223,7 +219,6 @@ class Core(ABC):
                 self._signer = signer
                 self.position = committee.position(self.id)
         self.votes = self.position >= 0
-        """Whether the committee lists this replica under one of its own keys."""
 
     def erase_keys(self, past: Iterable[Committee]) -> None:
         """Erase retired keys of ``past`` epochs (rule 29). Unused keys stay, even older ones,
@@ -248,10 +243,10 @@ class Core(ABC):
         The sign guard forbids contradictions (rule 24). A replica that fetches a state signs no
         votes (rule 22). A non-member signs nothing, and sends its queries unsigned (rule 29).
         """
-        if (self.transferring or self.muted) and message.TYPE in self.guard.TYPES:
+        if not self.may.sign and message.TYPE in self.guard.TYPES:
             return None
         if not self.votes:
-            return None if message.TYPE in self.guard.TYPES else message
+            return message
         message = rewritten(message, self.before_signing)
         if not self.guard.allows(message):
             return None

@@ -26,7 +26,7 @@ class Execution:
         """Whether the next batch may execute once decided. The first batch of an epoch waits until
         the previous epoch's last checkpoint is stable."""
         core = self.core
-        if self._batch is not None or core.halted or core.suspect:
+        if self._batch is not None or not core.may.execute:
             return False
         return core.boundary is None or core.executed < core.boundary
 

@@ -62,14 +62,7 @@ class Core(common.Core):
     @property
     def is_primary(self) -> bool:
         """Whether this replica proposes in the active view."""
-        return (
-            self.committee.primary(self.view) == self.id
-            and self.votes
-            and self.active
-            and not self.halted
-            and not self.transferring
-            and not self.muted
-        )
+        return self.committee.primary(self.view) == self.id and self.may.propose
 
     @property
     def leader(self) -> NodeId:

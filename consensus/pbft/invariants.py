@@ -9,7 +9,7 @@ from typing import Final
 
 from consensus.certificates import signed_by_member
 from consensus.common.self_checks import invariants as common
-from consensus.common.self_checks.invariants import Timers, signs, support
+from consensus.common.self_checks.invariants import Timers, support
 from consensus.messages import NULL_DIGEST, Message, NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
 from consensus.pbft.new_view import new_view_is_well_formed, select
@@ -66,7 +66,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
             yield f"keeps slot {sequence} outside its window"
         if sequence > executed and slot.pre_prepare is not None:
             yield from _slot(core, slot)
-    if not signs(core):
+    if not core.may.sign:
         return
     if common.is_sampled(core):
         yield from _evidence(core)
@@ -198,7 +198,7 @@ def _slot(core: Core, slot: Slot) -> Iterator[str]:
         yield f"has a quorum of COMMITs for {where}, which is not committed (rule 5)"
     if slot.decision is not None and slot.sequence == core.executed + 1 and not core.suspect:
         yield f"has decided the next {where}, and not executed it (rule 6)"
-    if not core.active or not signs(core):
+    if not core.active or not core.may.sign:
         return
     if slot.phase is Phase.PRE_PREPARED and support(slot.prepares, proposal.digest) >= quorum - 1:
         yield f"has enough PREPAREs for {where}, which is not prepared (rule 4)"

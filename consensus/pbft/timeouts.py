@@ -60,7 +60,7 @@ class Timeouts:
 
     def request_waiting(self, request: Request) -> None:
         """Start a request's deadline, unless its client has one or this replica is no member."""
-        if not self.core.active or not self.core.votes or request.sender in self._deadlines:
+        if not self.core.may.set_deadlines or request.sender in self._deadlines:
             return
         self._deadlines[request.sender] = (
             request.number,
@@ -275,7 +275,7 @@ class Timeouts:
         Byzantine primary may have delayed those blocks.
         """
         core = self.core
-        if core.transferring or core.muted or not core.votes:
+        if not core.may.sign:
             return  # it can't sign a VIEW-CHANGE, so it stays in its view
         if core.executed >= core.high and self._before_full is None:
             self._before_full = self.doublings

@@ -87,11 +87,12 @@ class Core(core.Core):
     @property
     def may_vote(self) -> bool:
         """Whether this replica may currently vote on the next block."""
-        return self.votes and not (self.halted or self.transferring or self.muted)
+        return self.may.vote
 
     @property
     def is_primary(self) -> bool:
-        """Whether this replica proposes in this round."""
+        """Whether this replica proposes in this round. No round is ever pending, so a leader that
+        may vote may also propose."""
         return self.may_vote and self.leader == self.id
 
     def remember(self, record: LogRecord) -> None:

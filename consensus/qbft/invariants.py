@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus.common.self_checks import invariants as common
-from consensus.common.self_checks.invariants import Timers, signs, support
+from consensus.common.self_checks.invariants import Timers, support
 from consensus.messages import Message, Vote
 from consensus.qbft.agreement import HELD
 from consensus.qbft.core import Core
@@ -61,7 +61,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         prepared = height.prepared and height.prepared.proposal
         if prepared and (prepared.batch is None or prepared.batch.digest != prepared.digest):
             yield f"has lost the block that it prepared at height {height.sequence} (rule 8)"
-    if is_open and signs(core) and agreement.restored is None:
+    if is_open and core.may.sign and agreement.restored is None:
         yield from _votes(core, current)
         yield from _round(core, current, timers)
         yield from common.stranded(core, [current.proposal])

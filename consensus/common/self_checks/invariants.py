@@ -22,6 +22,7 @@ from consensus.common.core import Core
 from consensus.common.requests import FORWARD
 from consensus.common.self_checks.rehearsals import wrong_answers
 from consensus.common.state_transfer import TRANSFER
+from consensus.common.states import illegal_combinations
 from consensus.effects import Broadcast, Effect, Send, SetTimer, SupplyBlocks, TimerKey
 from consensus.messages import Message, Proposal, SlotStatus, StateProof, Status
 from consensus.misbehaviour import Misbehaviour
@@ -56,7 +57,7 @@ def promises(core: Core, **agreement: Any) -> Promises:
 
 def signs(core: Core) -> bool:
     """Whether the replica is a member that may vote at present."""
-    return core.votes and not (core.muted or core.transferring)
+    return core.may.sign
 
 
 def is_sampled(core: Core) -> bool:
@@ -65,14 +66,15 @@ def is_sampled(core: Core) -> bool:
 
 
 def violations(core: Core, timers: Timers) -> Iterator[str]:
-    """Describe each broken invariant of catching up and of checkpoints."""
+    """Describe each broken invariant of the flags, of catching up and of checkpoints."""
+    yield from illegal_combinations(core)
     is_fetching = core.transferring or core.transfer.backlog is not None
     if is_fetching:
         yield from _transfer(core)
     yield from unset(timers, {STATUS: True, TRANSFER: is_fetching})
     if (core.requests._due_us is not None) != (FORWARD in timers):
         yield "is wrong about whether its forward timer runs"
-    if not signs(core):
+    if not core.may.sign:
         return
     if core.now_us % REHEARSAL_ODDS == 0:
         checkpoints = core.checkpoints
