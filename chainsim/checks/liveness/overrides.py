@@ -33,7 +33,6 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, VariantHandled
 from consensus.certificates import signed_by_member
 from consensus.common.core import Core
-from consensus.common.self_checks.invariants import signs
 from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Boot, Event, Receive
 from consensus.messages import Checkpoint, Message, Proposal, Status, Vote
@@ -121,7 +120,7 @@ class Overrides(Rules):
                 self._note_passed(node, SEND, message)
                 unsent.clear()
         # A crash loses what was put aside, and a validator that may not vote has no duties.
-        if isinstance(event, Boot) or core.halted or not signs(core):
+        if isinstance(event, Boot) or not core.may.vote:
             self._omissions = {key: each for key, each in self._omissions.items() if key[0] != node}
 
     def _note_made(

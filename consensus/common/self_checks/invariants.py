@@ -55,11 +55,6 @@ def promises(core: Core, **agreement: Any) -> Promises:
     )
 
 
-def signs(core: Core) -> bool:
-    """Whether the replica is a member that may vote at present."""
-    return core.may.sign
-
-
 def is_sampled(core: Core) -> bool:
     """Whether to evaluate the costliest invariants at this opportunity."""
     return core.now_us % CONVERSATION_ODDS == 0
