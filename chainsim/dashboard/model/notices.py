@@ -14,6 +14,8 @@ class Notice(Record, frozen=True, tag="notice"):
     """A line of the event log that sums up several trace records."""
 
     text: str
+    series: str = ""
+    """The series that was halted or resumed, if that is the news."""
 
 
 class Business(Record, frozen=True, tag="business"):

@@ -76,8 +76,8 @@ class Statement(NamedTuple):
     label: str
     tone: Tone
     text: str
-    brief: str = ""
-    """A wording for the row of keys, if the text is too long for it."""
+    briefs: tuple[str, ...] = ()
+    """Ever shorter wordings for the row of keys, if the text is too long for it."""
 
 
 class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -357,8 +357,12 @@ def statements(result: RunResult) -> list[Statement]:
     # The brief wording takes the tone's colour, and so must say why it isn't green.
     if outcome.tone == "warning" and concerns and not outcome.violated:
         conclusion += ", but a warning"
+    briefs = [f"{conclusion}, exit {code}"]
+    if outcome.violated and not code:
+        how = "ignored" if outcome.violated == outcome.ignored else "expected"
+        briefs.append(f"violation {how} by the scenario, exit 0")
     return [
-        Statement("RESULT", outcome.tone, first, f"{conclusion}, exit {code}"),
+        Statement("RESULT", outcome.tone, first, (*briefs, f"exit {code}")),
         *(Statement("", outcome.tone, it) for it in rest),
     ]
 

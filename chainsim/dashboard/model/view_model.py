@@ -218,8 +218,9 @@ class ViewModel:
     def _follow_tokens(self, at_us: int, block: Block) -> None:
         for receipt in block.receipts:
             if receipt.type in HALTS and receipt.code == OK:
-                text = f"{dict(receipt.data)['series']} {HALTS[receipt.type]}"
-                self.milestones.append(notices.Notice(at_us, "", text))
+                series = dict(receipt.data)["series"]
+                text = f"{series} {HALTS[receipt.type]}"
+                self.milestones.append(notices.Notice(at_us, "", text, series))
             # An attestation that the ledger accepts covers the supply.
             is_covered = (receipt.type, receipt.code) == ("VAULT_ATTEST", OK)
             if receipt.type in STATEMENT_TYPES and (self.doubted or not is_covered):

@@ -27,7 +27,7 @@ class Health(Enum):
     """No outage is under way, and every validator takes part. Parties don't count."""
     DEGRADED = auto()
     """A validator is not well, links are cut, the ledger is overloaded, or a rule was violated.
-    The time is that of the oldest present cause."""
+    Its "since" is the start of the oldest present cause."""
     STOPPED = auto()
     """There is no quorum, no validator to lead it, or another outage is under way."""
     FORKED = auto()

@@ -12,13 +12,13 @@ from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
 from chainsim.dashboard.panels.market import short_time
-from chainsim.dashboard.panels.rows import Row, cells, row, rule, span, spread
+from chainsim.dashboard.panels.rows import Row, cells, fitting, length_of, row, rule, span, spread
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.block import Block
 from nodes.ledger.request_execution import MALFORMED
-from nodes.ledger.transactions import decode_body
+from nodes.ledger.transactions import DvpPropose, decode_body
 from nodes.ledger.values.codes import OK
 
 MAX_LISTED: Final = 3
@@ -33,6 +33,8 @@ class ReceiptLine(NamedTuple):
     name: str
     text: str
     refusal: str = ""
+    brief: str = ""
+    """A proposed trade without its terms."""
 
 
 def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
@@ -42,10 +44,12 @@ def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
         return ReceiptLine("ledger", system_line(receipt.type, dict(receipt.data), subjects))
     request, receipt = block.batch.requests[position], block.receipts[position]
     body = decode_body(request.operation) if receipt.type != MALFORMED else None
+    brief = f"{request.sender} proposes trade {body.id}" if isinstance(body, DvpPropose) else ""
     return ReceiptLine(
         one_line(f"{request.sender}#{request.number}"),
         transaction_line(request.sender, body, subjects, is_accepted=receipt.code == OK),
         refusal_line(receipt.code, receipt.detail, body, subjects),
+        one_line(brief) if receipt.code == OK else "",
     )
 
 
@@ -75,19 +79,19 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
     rows = [rule(row(span(" blocks ", "title")), (), width)]
     digits = len(str(scene.model.height))
     for block in islice(reversed(scene.model.blocks), height - 1):
+        digest = f"  {block.hash[:4].hex()}" if width >= HASH_WIDTH else ""
+        head = row(
+            span(f" {short_time(scene, block.at_us):>8} ", "dim"),
+            span(f"{block.height:>{digits}}", "lead"),
+            span(f"{digest} {block.transactions:>3} tx  ", "dim"),
+        )
         content, text = block.content, span("")
         if content and (content.receipts or content.system_receipts):
             line = _line(content, 0, scene.model.subjects)
-            text = span(f"refused: {line.text}", "warn") if line.refusal else span(line.text)
-        digest = f"  {block.hash[:4].hex()}" if width >= HASH_WIDTH else ""
-        rows.append(
-            row(
-                span(f" {short_time(scene, block.at_us):>8} ", "dim"),
-                span(f"{block.height:>{digits}}", "lead"),
-                span(f"{digest} {block.transactions:>3} tx  ", "dim"),
-                text,
-            )
-        )
+            whole = "refused: " * bool(line.refusal) + line.text
+            wordings = whole, line.brief or whole
+            text = span(fitting(wordings, width - 1 - length_of(head)), "warn" * bool(line.refusal))
+        rows.append(row(*head, text))
     return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 
 

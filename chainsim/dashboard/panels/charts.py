@@ -68,14 +68,19 @@ def _mark_outages(scene: Scene, axis: TimeAxis, finals: list[int], line: list[Sp
     for outage in scene.outages:
         if outage.until_us <= axis.edges_us[0]:
             continue
-        until_us = outage.until_us if outage.is_over else axis.edges_us[-1]
+        # The time that a finished run gave its checks is no part of an outage.
+        until_us = outage.until_us if outage.is_over or scene.mode == "OVER" else axis.edges_us[-1]
         own = [
             place for place, (start, end) in columns if start < until_us and outage.from_us < end
         ]
+        names: tuple[str, ...] = f"stopped {long_duration(outage.length_us)}", "stopped", "stop"
+        # Results can arrive without an honest quorum. The band then begins after the last of them,
+        # and is shorter than the outage.
+        if served := [place for place in own[1:-1] if finals[place]]:
+            own, names = own[own.index(served[-1]) + 1 :], names[1:]
         # A cell at either end may also have results, whose bar must not lose its foot.
         own = [place for place in own if not finals[place]] or own
         if own:
-            names = f"stopped {long_duration(outage.length_us)}", "stopped", "stop"
             styles = ("fail.word", "fail.fill") if outage.is_over else ("fail.pill", "solid")
             spans = band(UNABLE[0], names, own[-1] + 1 - own[0], *styles)
             line[own[0] : own[-1] + 1] = [(char, style) for text, style in spans for char in text]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, Literal, NamedTuple
 
@@ -13,8 +13,8 @@ from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import short_time
-from chainsim.dashboard.panels.rows import Row, row, rule, span
-from chainsim.dashboard.sentences.wording import short_amount
+from chainsim.dashboard.panels.rows import Row, length_of, row, rule, span
+from chainsim.dashboard.sentences.wording import short_amount, whole_amount
 from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.receipts import explained
 from chainsim.support.text.subjects import Subjects
@@ -43,6 +43,8 @@ class Line(NamedTuple):
     outcome: Literal["settled", "refused", "expired", "lapsed"]
     wordings: list[str]
     """The preferred wording comes first. If none fits, the last one is cut."""
+    coloured: Sequence[Row] = ()
+    """The same wordings in colour, for a purchase."""
 
     def fitting(self, width: int) -> str:
         return next((it for it in self.wordings if cell_len(it) <= width), self.wordings[-1])
@@ -57,7 +59,8 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
             when = f" {short_time(scene, business.at_us):>8} "
             mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
             text = mark + line.fitting(width - len(when + mark))
-            rows.append(row(span(when, "dim"), span(text, style)))
+            fits = (each for each in line.coloured if length_of(each) <= width - len(when))
+            rows.append(row(span(when, "dim"), *next(fits, row(span(text, style)))))
         if len(rows) == height:
             break
     return rows if rows[1:] else [*rows, row(span(" no recent deal", "dim"))]
@@ -81,7 +84,9 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
             receipt.type, data, receipt.postings, series, register.cash_accounts, is_move=moves
         ):
             plain = deal_line(deal, receipt.client, subjects, scene.info.party)
-            yield Line("settled", _purchase(scene, deal) or [plain])
+            coloured = _purchase(scene, deal)
+            wordings = ["".join(text for text, _ in each) for each in coloured]
+            yield Line("settled", wordings or [plain], coloured)
         for lapse in limit_lapses(receipt.data).values():
             buyer = scene.info.party(subjects.owners.get(lapse.account, lapse.account))
             reason = refusal_line(lapse.code, lapse.detail, None, subjects)
@@ -91,7 +96,7 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
             )
 
 
-def _purchase(scene: Scene, deal: SettledDeal) -> list[str]:
+def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
     """A trade or an issue in columns, or else nothing. In 80 cells, its ``deal_line`` would be cut
     before the price."""
     subjects = scene.model.subjects
@@ -104,10 +109,17 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[str]:
     if deal.currency != series.currency:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)
+    # Only a long quantity loses its fraction, to keep the narrow columns in line.
+    rounded = whole_amount(deal.quantity or 0, deal.asset, subjects.units)
+    brief = quantity if len(quantity) <= 14 else rounded
     buyer, seller = scene.info.party(buyer), scene.info.party(seller)
-    aligned = f"{buyer:<10} buys {quantity:>17} {deal.asset:<5}"
-    plain = f"{buyer} buys {quantity} {deal.asset} at {quote}"
-    return [f"{aligned} at {quote:>8} from {seller}", f"{aligned} {quote:>8}", plain]
+    buys, at, asset = span(" buys ", "dim"), span(" at ", "dim"), span(f" {deal.asset:<5}", "lead")
+    wide, narrow = (
+        row(f"{buyer:<10}", buys, amount, asset, at, f"{quote:>8}")
+        for amount in (f"{quantity:>17}", f"{brief:>14}")
+    )
+    plain = row(buyer, buys, quantity, span(f" {deal.asset}", "lead"), at, quote)
+    return [row(*wide, span(" from ", "dim"), seller), wide, narrow, plain]
 
 
 def _at_holder_limit(detail: str, subjects: Subjects) -> str:

@@ -122,12 +122,12 @@ def _key_row(scene: Scene, width: int, filler: str) -> Row:
 
 def _result(scene: Scene, width: int) -> Row:
     """The run's result or, for a replay, whether it matches the recording."""
-    for label, tone, text, brief in reversed(scene.verdict):
+    for label, tone, text, briefs in reversed(scene.verdict):
         if label:
             _, style = TONES[tone]
             # The whole text may take half of a wide row.
-            is_brief = brief and len(text) > width // 2
-            words = fitting([brief if is_brief else text], width - len(label) - 4)
+            is_brief = briefs and len(text) > width // 2
+            words = fitting(briefs if is_brief else [text], width - len(label) - 4)
             return row(span(f" {label.lower()}: ", "dim"), span(f"{words} ", style))
     return ()
 

@@ -46,7 +46,9 @@ def header(scene: Scene, width: int) -> Row:
     is_close_up = mode == "PAUSED" and (scene.zoom_us or scene.tab == "consensus")
     time = row(span(stamp(info.clock, scene.now_us, 6 if is_close_up else 3), "strong"))
     if not info.clock.is_real:
-        time += row(span(f" of {info.duration_us // 1_000_000} s", "dim"))
+        # A run goes on beyond its duration while its checks wait for the network to settle.
+        total = f" of {info.duration_us // 1_000_000}" if scene.now_us <= info.duration_us else ""
+        time += row(span(f"{total} s", "dim"))
     right = row(" ", *time, "  ", span(f" {MARKS[mode]} {state} ", "selected"), " ")
     name = row(span(f"  {'replay of ' if scene.recorded else ''}{info.scenario}", "strong"))
     place = row(span("  block ", "dim"), f"{scene.model.height}")

@@ -12,6 +12,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.model.vitals import safety_of
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
 from chainsim.dashboard.sentences.fault_phrases import fault_phrase
@@ -90,7 +91,7 @@ def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> 
     """Wraps a wording of an entry, with the length after its end. What is over is dim."""
     time = "" if entry.at_us == NEVER_US else time_words(scene, entry.at_us)
     # In a run of days, a time may have its day.
-    label = "money" if entry.rank is Rank.MONEY else time
+    label = "in total" if entry.rank is Rank.MONEY else time
     head = f" {label:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
     style = "" if entry.rank is Rank.FORK or entry.length == _lasting(scene) else "dim"
     space = width - len(head) - 3
@@ -175,29 +176,34 @@ def _changes(scene: Scene) -> Iterator[Entry]:
         for before, lead in pairwise(scene.model.history.leads):
             if before.node and lead.node and lead.node != before.node:
                 yield Entry(lead.at_us, Rank.CHANGE, LEADS, f"{name(lead.node)} took over")
+    latest = {each.series: each for each in scene.model.milestones if isinstance(each, Notice)}
+    halts = [latest.get(token.id) for token in safety_of(scene).halted]
     for record in scene.model.milestones:
         if isinstance(record, Accused):
             text = f"{name(record.node)} proved {name(record.culprit)} guilty"
             yield Entry(record.at_us, Rank.CHANGE, BYZANTINE, text)
+        elif record in halts:
+            yield Entry(record.at_us, Rank.ACTIVE, ("•", "warn"), record.text, _lasting(scene))
         elif isinstance(record, Notice):
             yield Entry(record.at_us, Rank.CHANGE, ("•", "lead"), record.text)
 
 
 def _money(scene: Scene) -> Iterator[Entry]:
-    """Yields the value that has failed, or has settled late or later than planned."""
+    """Yields the whole run's value that has failed, or has settled late or later than planned."""
     if not scene.info.has_assets:
         return
     market, units = scene.market, scene.model.subjects.units
     for line in market.money.totals:
         asset = line.asset
-        sums = [(" failed", " failed", market.standing["failed"][asset])]
+        sums = [(" failed", "", market.standing["failed"][asset])]
         if market.is_late:
-            sums.append((" settled late", " settled late", line.late))
+            sums.append((" settled late", "", line.late))
         if market.is_delayed:
             # A deal has several transactions, so its delay may exceed the longest wait for one.
-            delay = f" delayed ≤ {long_duration(line.longest_delay_us)}"
-            sums.append((f" has settled; whole deals were{delay}", delay, line.delayed))
-        for label, brief, part in sums:
+            delay = f"; worst deal {long_duration(line.longest_delay_us)}"
+            sums.append((" delayed", delay, line.delayed))
+        for label, detail, part in sums:
             if part:
                 value = "at least " * bool(part.unknown) + short_amount(part.value, asset, units)
-                yield Entry(NEVER_US, Rank.MONEY, span(" "), value + label, brief=value + brief)
+                text = value + label + " so far" * (scene.mode != "OVER")
+                yield Entry(NEVER_US, Rank.MONEY, ("=", "dim"), text + detail, brief=text)

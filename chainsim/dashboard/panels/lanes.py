@@ -149,8 +149,7 @@ def _beside_lane(scene: Scene, node: NodeProbe, width: int) -> Status:
     """The status for a row with a lane, whose band already names the side of a split."""
     trouble = scene.troubles.get(node.id)
     if trouble and trouble.mark.state is LaneState.SIDE:
-        is_majority = 2 * trouble.mark.size > scene.margin.n
-        return Status("without quorum" if is_majority else "cut off", _hue(trouble.mark))
+        return Status("without quorum", "bad")
     return status_of(scene, node, width)
 
 

@@ -11,7 +11,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health
 from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
-from chainsim.dashboard.sentences.health import causes
+from chainsim.dashboard.sentences.health import causes, money_troubles
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.window import may_hide_stop
@@ -71,6 +71,8 @@ def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]
 def cause(scene: Scene, width: int) -> Row:
     """Draws the longest wording of the cause that fits."""
     hue = HUES[vitals.network_of(scene).health]
+    if hue == "ok" and any(money_troubles(scene)):
+        hue = "fail" if _money(scene).hue == "fail" else "warn"
     style = f"{hue}.bold" if hue in ("warn", "fail") else ""
     return row("  ", span(fitting(causes(scene), width - 2), style))
 
@@ -105,8 +107,6 @@ def _network(scene: Scene) -> Tile:
     health, since_us = vitals.network_of(scene)
     time = time_words(scene, since_us)
     figures = [f"at block {scene.fork.height:,}"] if scene.fork else [f"since {time}", time]
-    if health is Health.DEGRADED:  # earlier troubles that are over don't count
-        figures = [f"cause since {time}", f"cause at {time}", f"cause {time}", time]
     if not since_us:
         figures = ["from the start"]
     uptime = ""
@@ -164,7 +164,7 @@ def _money(scene: Scene) -> Tile:
     if safety.short:
         token = safety.short[0]
         backed = f"{ppm_percent(vitals.backed_ppm(token) or 0)} backed"
-        return Tile("SHORTFALL", "warn", [f"{token.id} {backed}", backed], aside, "warn")
+        return Tile("SHORTFALL", "fail", [f"{token.id} {backed}", backed], aside, "bad")
     figures, style = _harm(scene)
     if safety.halted and not style:
         halted = ", ".join(token.id for token in safety.halted)

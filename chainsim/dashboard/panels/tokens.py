@@ -15,9 +15,8 @@ from chainsim.dashboard.panels.palette import SHADES
 from chainsim.dashboard.panels.programme import figures_of, licences, limits
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
 from chainsim.dashboard.sentences.situation import names_of
-from chainsim.dashboard.sentences.wording import short_amount, short_number
-from chainsim.results.values.fork import DisputedBalance, Fork
-from chainsim.support.text.amounts import Units
+from chainsim.dashboard.sentences.wording import in_whole_units, short_amount, short_number
+from chainsim.results.values.fork import Differences, Fork
 from chainsim.support.text.quantities import percent, ppm_percent
 
 WIDE: Final = 56
@@ -107,13 +106,7 @@ def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
     differences = fork.differences
     hues = {each.name: SIDE_HUES[place % 2] for place, each in enumerate(fork.branches)}
     if differences and differences.balances:
-        prefix = "branch " if width >= 16 * len(differences.branches) else ""
-        table = [[span(""), *(span(prefix + name, hues[name]) for name in differences.branches)]]
-        for balance in differences.balances:
-            part = "" if balance.partition == "free" else f" {balance.partition}"
-            name = f"{balance.owner or balance.account} {balance.asset}{part}"
-            table.append([span(name), *map(span, _amounts(balance, differences.units))])
-        yield from _aligned(table, width)
+        yield from _aligned(list(_balances(differences, hues, width)), width)
         return
     for branch in fork.branches:
         holders = names_of(scene, branch.validators) or "abandoned"
@@ -124,16 +117,29 @@ def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
     yield from (row(span(f" {line}", "dim")) for line in wrapped(finding, width - 2, 2))
 
 
-def _amounts(balance: DisputedBalance, units: Units) -> list[str]:
-    """A balance on each branch. If rounding would hide a difference, the later branches have their
-    difference from the first."""
-    texts = [short_number(minor, balance.asset, units) for minor in balance.amounts]
-    if len(set(texts)) < len(set(balance.amounts)):
-        changes = (minor - balance.amounts[0] for minor in balance.amounts[1:])
-        texts[1:] = (
-            "+" * (each >= 0) + short_number(each, balance.asset, units) for each in changes
-        )
-    return texts
+def _balances(differences: Differences, hues: dict[str, str], width: int) -> Iterator[list[Span]]:
+    """Yields the headings, and each balance on every branch. If rounding would hide a difference
+    in any row, all later columns give differences from the first."""
+    units, (first, *others) = differences.units, differences.branches
+    is_relative = False
+    for balance in differences.balances:
+        rounded = {short_number(minor, balance.asset, units) for minor in balance.amounts}
+        is_relative |= len(rounded) < len(set(balance.amounts))
+    prefix = "branch " if width >= 18 * len(differences.branches) else "on "
+    heads = [(f"{name} - {first}" if is_relative else prefix + name, hues[name]) for name in others]
+    yield [span(""), span(""), (prefix + first, hues[first]), *heads]
+    for balance in differences.balances:
+        asset, (base, *rest) = balance.asset, balance.amounts
+        part = "" if balance.partition == "free" else f" {balance.partition}"
+        texts = [short_number(base, asset, units)]
+        for minor in rest:
+            shown = in_whole_units(minor - base, asset, units) if is_relative else minor
+            texts.append("+" * (is_relative and shown > 0) + short_number(shown, asset, units))
+        yield [
+            span(f"{balance.owner or balance.account}{part}"),
+            (asset, "lead"),
+            *map(span, texts),
+        ]
 
 
 def _widths(table: Sequence[Sequence[Span]]) -> list[int]:

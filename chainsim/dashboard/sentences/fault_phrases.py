@@ -18,7 +18,7 @@ from scenarios.faults import traits_of
 from scenarios.faults.clock import ClockFault
 from scenarios.faults.disk import Full, SlowFsync
 from scenarios.faults.network import Clog, Link, Mangle, Partition
-from scenarios.faults.process import SlowCpu
+from scenarios.faults.process import Pause, SlowCpu
 
 
 class _LabelNames(FaultNames):
@@ -55,6 +55,8 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
     line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
     if isinstance(fault, Partition):
         line = replace(line, groups=sides_of(fault, info.committee.ids))
+    if isinstance(fault, Pause):  # as in its lane, since "paused" is a state of the playback
+        return names.fault(line, "{who} frozen")
     is_directed = isinstance(fault, Link) and not fault.node
     if isinstance(fault, Link | SlowCpu | SlowFsync | Full | ClockFault) and not is_directed:
         is_all = set(hit).issuperset(info.committee.ids) or targets == ("all",)

@@ -7,6 +7,7 @@ from enum import Enum, auto
 
 from msgspec.structs import replace
 
+from chainsim.dashboard.model import vitals
 from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
@@ -17,7 +18,7 @@ from chainsim.report.wording.network.fork import guilt
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.service.reasons import TEMPLATES
 from chainsim.support.text.prose import listed, sentences
-from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.quantities import long_duration, plural, ppm_percent
 from consensus.types import NodeId
 from scenarios.values.client_ids import party_of
 
@@ -49,6 +50,9 @@ def causes(scene: Scene) -> Iterator[str]:
         who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
         if is_stalled:
             yield sentences([f"{stall}, although {who} part"])
+        elif troubles := list(money_troubles(scene)):
+            yield f"{'; '.join(troubles)}, although {who} part."
+            yield f"{troubles[0]}."
         else:
             yield sentences([f"{who} part{_leadership(scene)}"])
             yield sentences([f"{who} part"])
@@ -71,6 +75,20 @@ def causes(scene: Scene) -> Iterator[str]:
     shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene, Detail.NUMBERS)]
     for count in reversed(range(1, len(shortest))):
         yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
+
+
+def money_troubles(scene: Scene) -> Iterator[str]:
+    """Yields a clause for each thing that is wrong with the money now, the worst first."""
+    safety = vitals.safety_of(scene)
+    if not safety.is_safe:
+        yield "The books are wrong"
+    for token in safety.short:
+        backed = ppm_percent(vitals.backed_ppm(token) or 0)
+        yield f"{token.id} is {'halted and ' * token.is_halted}only {backed} backed"
+    overdue = scene.market.standing["overdue"].values() if scene.info.has_assets else ()
+    if count := sum(part.count for part in overdue):
+        yield f"{plural(count, 'deal')} {'are' if count > 1 else 'is'} overdue"
+    yield from (f"{token.id} is halted" for token in safety.halted if token not in safety.short)
 
 
 def _leadership(scene: Scene) -> str:

@@ -151,10 +151,15 @@ def short_amount(minor: int, asset: str, units: Units) -> str:
     return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
 
 
-def whole_amount(minor: int, asset: str, units: Units) -> str:
-    """Like ``short_amount``, but rounded to a whole unit unless that would make it zero."""
+def in_whole_units(minor: int, asset: str, units: Units) -> int:
+    """Rounds a quantity to a whole unit, unless that would make it zero."""
     unit = scale_of([0], units.series.get(asset, asset), decimals=units.decimals).minor
-    return short_amount((minor + unit // 2) // unit * unit or minor, asset, units)
+    return (minor + unit // 2) // unit * unit or minor
+
+
+def whole_amount(minor: int, asset: str, units: Units) -> str:
+    """Like ``short_amount``, but in whole units."""
+    return short_amount(in_whole_units(minor, asset, units), asset, units)
 
 
 def short_wait(us: int) -> str:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
+from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.wording import short_wait, whole_amount
@@ -38,6 +41,10 @@ def ended(scenario: Scenario) -> App:
     app = App(live(scenario), 1_000)
     finish(app.run)
     return app
+
+
+def spans(app: App, width: int, height: int) -> set[tuple[str, str]]:
+    return {span for *_, row in app.frame(width, height) for span in row}
 
 
 def with_fault(fault: str, validators: int = 4) -> Scenario:
@@ -87,19 +94,24 @@ def test_leader_that_takes_no_part_has_no_star() -> None:
     assert "★" not in screen(app, 80, 24)
 
 
-def test_software_bug_lasts_and_the_time_is_called_that_of_the_cause() -> None:
+def test_software_bug_lasts_and_the_time_says_since_when() -> None:
     text = screen(paused(with_fault('kind = "diverge"\nnode = "v3"'), 3_000_000), 80, 24)
     assert "v3 hit by a software bug to now" in " ".join(box(text, "history"))
-    assert tile(text, "network").startswith("DEGRADED; cause at ")
+    assert tile(text, "network").startswith("DEGRADED; since ")
 
 
 def test_split_gives_each_side_its_state_and_names_the_quorum() -> None:
     split = with_fault('kind = "partition"\ngroups = [["v4", "v5", "v6"]]', 7)
     text = screen(paused(split, 3_000_000), 80, 24)
     states = [state for state, _ in validator_rows(text).values()]
-    assert states == ["without quorum"] * 4 + ["cut off"] * 3
+    assert states == ["without quorum"] * 7
     assert cause(text) == "No quorum: the network is split 4 | 3, and no side has 5."
     assert "1 s • stopped: quorum lost to now" in box(text, "history")
+
+
+def test_both_sides_of_a_split_are_counted_together() -> None:
+    split = with_fault('kind = "partition"\ngroups = [["v0", "v1", "v2", "v3", "v9"]]', 10)
+    assert "↓ 3 more without quorum " in screen(paused(split, 3_000_000), 80, 24)
 
 
 def test_paused_frame_counts_the_rest_in_a_sentence_and_offers_to_play() -> None:
@@ -107,6 +119,50 @@ def test_paused_frame_counts_the_rest_in_a_sentence_and_offers_to_play() -> None
     assert "↓ 3 more vote " in text
     assert "0.900 of" in text
     assert "space play" in text
+
+
+def test_disputed_balances_keep_their_asset_and_each_column_has_one_meaning() -> None:
+    text = screen(ended(load("amnesia-beyond-f")), 80, 24)
+    heading, *balances = box(text, "two ledgers")
+    assert heading == "on A B - A"
+    assert len(balances) == 4
+    assert all(re.fullmatch(r"dealer-. PKR [\d.]+m [+-][\d,]+", each) for each in balances)
+    assert "result: violation expected by the scenario, exit 0" in text
+
+
+def test_cause_names_a_shortfall_in_red_and_a_halt_lasts() -> None:
+    app = paused(load("vault-shortfall", FAST), 30_000_000)
+    text = screen(app, 80, 24)
+    assert (
+        cause(text)
+        == "WHEAT is halted and only 7.69 % backed, although all 4 validators take part."
+    )
+    assert {(cause(text), "fail.bold"), (" SHORTFALL ", "fail.pill")} <= spans(app, 80, 24)
+    assert "00:00:20 • WHEAT halted to now" in box(text, "history")
+
+
+def test_band_of_an_outage_covers_neither_results_nor_the_time_after_the_run() -> None:
+    text = screen(ended(load("colluders-fork", ("seed=64",))), 80, 24)
+    assert re.search(r"█\S+ stopped \S+ {8}", text)
+    assert re.search(r"\d\.\d{3} s +■ OVER", text)
+
+
+def test_history_calls_a_pause_frozen_as_its_lane_does() -> None:
+    text = screen(paused(with_fault('kind = "pause"\nnode = "v3"'), 2_000_000), 80, 24)
+    assert box(text, "history")[0].endswith(" v3 frozen to now")
+
+
+def test_delayed_money_is_a_total_and_trades_and_blocks_end_cleanly() -> None:
+    source = load("programme", FAST)
+    crash = load_text(TEXT).faults
+    app = paused(
+        replace(source, faults=(replace(crash[0], node="ministry", for_=6_000_000),)), 15_000_000
+    )
+    text = screen(app, 120, 36)
+    assert re.search(r"in total = \S+ USD delayed so far; worst deal", text)
+    assert re.search(r"proposes trade \S+ +│", text)
+    assert all(" at " in line for line in text.splitlines() if " buys " in line)
+    assert {(" buys ", "dim"), (" BOND ", "lead")} <= spans(app, 120, 36)
 
 
 def test_amount_for_a_narrow_tile_drops_its_cents_but_never_becomes_zero() -> None:

@@ -53,7 +53,7 @@ def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> No
         assert ("day extended" in shown) == (hour == 17.25)
     opening = screen(in_view(app, "overview"), 80, 24)
     if state == "late":
-        assert "money 100 EUR settled late" in box(opening, "history")
+        assert "in total = 100 EUR settled late so far" in box(opening, "history")
     else:
         assert tile(opening, "money") == f"SAFE; 100 EUR {state}"
     (line,) = app.run.leave().money.totals
