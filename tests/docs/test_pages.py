@@ -13,6 +13,7 @@ from chainsim.chain.schema import RUN_TABLES, SCHEMA, SIGNED_SCHEMA
 from chainsim.cli.group import COMMANDS, cli
 from scenarios import loader
 from tests.cases import sized
+from tests.docs.contents import anchor_of, with_contents
 from tests.docs.generated import GENERATED
 from tests.docs.pages import (
     PAGES,
@@ -73,7 +74,7 @@ def test_generated_tables_are_up_to_date(page: Path, updating: bool) -> None:
         is_kept = found[2] in LONG_TABLES and not updating
         return found[0] if is_kept else found[1] + GENERATED[found[2]]() + found[4]
 
-    today = SECTION.sub(regenerated, text)
+    today = with_contents(SECTION.sub(regenerated, text))
     if updating:
         page.write_text(today, encoding="utf-8")
         return
@@ -150,8 +151,8 @@ def test_links_point_to_existing_files_and_headings(page: Path) -> None:
         path = page.parent / target if target else page
         assert path.exists(), target
         if anchor:
-            headings = re.findall(r"^#+ (.*)", path.read_text("utf-8").lower(), re.MULTILINE)
-            assert anchor in [re.sub(r"[^\w -]", "", h).replace(" ", "-") for h in headings], target
+            headings = re.findall(r"^#+ (.*)", path.read_text("utf-8"), re.MULTILINE)
+            assert anchor in map(anchor_of, headings), target
 
 
 def test_docs_index_links_to_every_page() -> None:
