@@ -1,4 +1,9 @@
-"""The rulings, refusals and moves of a run, as its summary stores them."""
+"""The notable transactions of a run, grouped as its summary stores them.
+
+They are *rulings* (orders of an authority, such as a freeze), *refusals* by the ledger, and *moves*
+(an investor's change of custodian). A *limit on holders* restricts who may hold how much of a
+series.
+"""
 
 from __future__ import annotations
 

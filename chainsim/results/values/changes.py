@@ -1,4 +1,9 @@
-"""The differences between a run and the same run without faults, as the summary stores them."""
+"""The differences between a run and the same run without faults, as the summary stores them.
+
+The run with faults is called *disturbed*, and the other *undisturbed*. A *step* is a transaction
+that the scenario plans, and a ``move`` is an investor's change of custodian. A party is *absent*
+while its client is down or cut off. *Headroom* is what a limit on a series' holders still allows.
+"""
 
 from __future__ import annotations
 
@@ -108,7 +113,7 @@ class Cause(msgspec.Struct, frozen=True):
 
     @property
     def family(self) -> tuple[object, ...]:
-        """A value that is equal for causes which one clause can tell."""
+        """A key for grouping: causes with equal keys can be described in one clause."""
         if self.move:
             return self.kind, self.move.source, bool(self.move.deal), self.delay and self.delay.root
         leader = self.party if self.kind == "reordered" else self.censor
@@ -126,16 +131,22 @@ class Cause(msgspec.Struct, frozen=True):
 def joint(causes: Iterable[Cause | None]) -> Cause | None:
     """One cause for several that acted together: all their absent parties, or else the first."""
     known = [cause for cause in causes if cause and cause.kind != "unknown"]
-    absences = sorted((it for it in known if it.kind == "absent"), key=lambda it: it.party)
+    absences = sorted(
+        (cause for cause in known if cause.kind == "absent"), key=lambda cause: cause.party
+    )
     if not absences:
         return min(known, key=lambda cause: cause.kind == "slow", default=None)
     first, *_ = absences
-    others = sorted({party for it in absences for party in it.parties} - {first.party})
-    censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET
+    others = sorted({party for absence in absences for party in absence.parties} - {first.party})
+    censor = (
+        first.censor
+        if all(absence.censor == first.censor for absence in absences)
+        else msgspec.UNSET
+    )
     if not censor:
         first = replace(first, by_coalition=msgspec.UNSET)
     entry_nodes = first.entry_nodes
-    if any(it.entry_nodes != entry_nodes for it in absences):
+    if any(absence.entry_nodes != entry_nodes for absence in absences):
         entry_nodes = msgspec.UNSET
     others_or_unset = tuple(others) or msgspec.UNSET
     return replace(first, censor=censor, others=others_or_unset, entry_nodes=entry_nodes)

@@ -1,4 +1,10 @@
-"""The parts of a run's summary that give the verdicts of its checks and expectations."""
+"""The parts of a run's summary that give the verdicts of its checks and expectations.
+
+A *check* tests a built-in property, such as agreement. An *expectation* is a requirement that the
+scenario states, mostly in its ``[expect]`` table. A *step* is a planned transaction, and a *verb*
+is an action of several steps, such as ``pay``. A class named ``…Line`` is one entry of a list in
+the summary.
+"""
 
 from typing import Final, Literal
 
@@ -33,6 +39,7 @@ Subject = Literal[
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
 ``verb`` for the outcome of a verb."""
 OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals", "verb")
+"""The subjects of the expectations that come from the workload, and not from ``[expect]``."""
 
 IGNORED: Final = "ignore"
 """The value of ``expect.safety`` or ``expect.liveness`` that accepts either outcome."""

@@ -1,4 +1,9 @@
-"""The part of a run's summary that describes a fork."""
+"""The part of a run's summary that describes a fork.
+
+In a fork, honest validators have executed different blocks at one height. Each conflicting chain is
+a *branch*. The run's figures are *measured* on one of them. The *culprits* are the validators whose
+signatures prove that they caused the fork.
+"""
 
 from collections.abc import Iterable
 from typing import Literal
@@ -23,10 +28,10 @@ class Branch(msgspec.Struct, frozen=True, kw_only=True):
     height: int
     """The height of the branch's last block."""
     abandoned_by: tuple[str, ...]
-    """Those that were on this branch, and have since lost or replaced its blocks, for example with
-    a snapshot of another branch."""
+    """The nodes that were on this branch, and have since lost or replaced its blocks, for example
+    with a snapshot of another branch."""
     behind: tuple[str, ...] = ()
-    """Those of the ``validators`` that have not reached ``height``."""
+    """The ``validators`` that have not reached ``height``."""
 
 
 class DisputedBalance(msgspec.Struct, frozen=True):

@@ -1,4 +1,12 @@
-"""The events of a run that its story tells, and that no other part of the summary has."""
+"""The notable events of a run, from which the text of its summary is written.
+
+``Highlights`` holds those that no other part of the summary has. An *order* is an authority's
+ruling, such as a freeze; value *escapes* it if a fault lets the value settle first. A *step* is a
+transaction that the scenario plans, and a *verb* is an action of several steps. The verb ``move``
+changes an investor's custodian, whereas the class ``Move`` is a node's switch to its standby site.
+
+Summaries of earlier releases must still load, so a field that they lack is ``UNSET``.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +27,8 @@ from nodes.ledger.values.codes import OK
 OrderFate = Literal["unsent", "lifted", "other"]
 """Why an order let value escape: it was never sent, or was lifted before the value settled."""
 Completion = Literal["missed", "unknown", "apart", "complete"]
-"""The settlement of the days on which service stopped, worst first. ``apart`` means complete,
-apart from rows that also fail or are late without the faults."""
+"""Whether all business settled on the days on which service stopped, worst first. ``apart`` means
+that it did, apart from settlements that also fail or are late without the faults."""
 
 
 class UnplannedPayment(msgspec.Struct, frozen=True, order=True):
@@ -73,7 +81,7 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
     size: int
     quorum: int
     not_caught_up: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """Those of ``joined`` that could not vote by the end of their term or the run; else unset."""
+    """The ``joined`` that could not vote by the end of their term or the run; unset if none."""
 
 
 class LicenceChange(msgspec.Struct, frozen=True):
@@ -237,7 +245,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     licence_changes: tuple[LicenceChange, ...] | msgspec.UnsetType = msgspec.UNSET
     """In the order of the chain. Unset if there were none, and up to release 0.12.0."""
     steps: tuple[StepTally, ...] | msgspec.UnsetType = msgspec.UNSET
-    """This field and the next two are unset if empty, and up to release 0.12.0."""
+    """The results by verb and limit. Like the next two fields, it is unset if empty, and up to
+    release 0.12.0."""
     verb_business: tuple[VerbBusiness, ...] | msgspec.UnsetType = msgspec.UNSET
     early_refusals: tuple[tuple[str, str], ...] | msgspec.UnsetType = msgspec.UNSET
     """Each asset and code with which settlements failed only before the first fault."""
@@ -247,7 +256,7 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The final custody, stranded or not, of each exchange whose licence the run suspended or
     ended. Unset if there is none, and up to release 0.13.0."""
     taken_over: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
-    """By new custodian: what the verb ``move`` brought to it. Unset if that is nothing."""
+    """The holdings that the verb ``move`` brought to each new custodian; unset without any."""
     withdrawn_admissions: tuple[tuple[str, int], ...] | msgspec.UnsetType = msgspec.UNSET
     """Each candidate that was expelled before the vote on its seat, and the time in microseconds
     at which its admission ended. Unset if there is none."""

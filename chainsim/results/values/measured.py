@@ -1,4 +1,8 @@
-"""The value of one figure of a run: its text, and its comparison with a bound."""
+"""The value of one figure of a run: its text, and its comparison with a bound.
+
+A *figure* is a named measurement, such as ``finality_p99``, and its *metric* declares its label and
+unit. While requests are still open, a figure may be only a lower bound ("at least 3 s").
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ class Measured(NamedTuple):
     at_least: bool = False
     """Whether the value is only a lower bound, because a wait was not over at the end."""
     at_most: int | None = None
-    """An upper bound, if the value is a lower bound and the waits ended while the run settled."""
+    """An upper bound, known if the open waits ended in the grace period after the run's end."""
     asset: str = ""
     """For a figure of money: the asset that it covers."""
     units: Units = Units()
@@ -51,13 +55,15 @@ class Measured(NamedTuple):
     def meets(self, sign: str, bound: int) -> bool:
         """Whether the figure certainly meets a bound, however long open requests still wait."""
         compare = OPERATORS[sign]
-        # No open request could raise the escaped value: only another plan, which is not judged.
+        # The value that escaped an authority's order doesn't grow with open requests, so it is
+        # compared as it stands.
         if not self.at_least or self.name == ESCAPED:
             return compare(self.value, bound)
         # An open wait is longer than it has been so far; a count or share may stay as it is.
         lowest = self.value + (self.metric.unit == "duration")
         if lowest >= bound and sign in (">", ">=", "!=") and compare(lowest, bound):
             return True
+        # A lower bound alone can't prove that the figure is small enough; that needs ``at_most``.
         high = self.at_most
         return (
             high is not None

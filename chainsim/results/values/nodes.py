@@ -1,4 +1,9 @@
-"""The parts of a run's summary that describe its nodes, and the faults that hit them."""
+"""The parts of a run's summary that describe its nodes, and the faults that hit them.
+
+A class named ``…Line`` is one entry of a list in the summary. A *full observer* executes blocks
+without voting, and a *light* one (a *watcher*) only verifies proofs. *Deeds* are the counted
+misbehaviour of one Byzantine validator. A field that an earlier release didn't store is ``UNSET``.
+"""
 
 from __future__ import annotations
 
@@ -176,7 +181,10 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def no_effect(self) -> str:
-        """Like ``nothing``, but also if no validator did anything that matters to its behaviour."""
+        """The reason why the fault had no effect; empty if it had one.
+
+        Unlike ``nothing``, it also covers Byzantine validators that never got to misbehave.
+        """
         if self.refusers:
             return ""
         if self.nothing or not self.deeds or any(deeds.counts for deeds in self.deeds):
@@ -253,8 +261,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
             return []
         refusers = self.refusers or ()
         # A refusal is an act of the whole coalition, so none of its members was idle.
-        told = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
-        lines = [_shown_deeds(deeds, clock) for deeds in told]
+        shown = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
+        lines = [_shown_deeds(deeds, clock) for deeds in shown]
         return lines + [f"{node}: refused to sign a removal" for node in refusers]
 
     def period(self, clock: Clock) -> tuple[str, str]:

@@ -1,4 +1,9 @@
-"""The outcome of a run as a typed value, which the summary stores."""
+"""The verdict on a run as a typed value, which the summary stores.
+
+A run can pass all its checks and still deserve a warning, such as a late coupon. Such a fact is a
+*concern*. An *order* is an authority's ruling, such as a freeze, and a *step* is a planned
+transaction.
+"""
 
 from typing import Literal
 
@@ -34,21 +39,26 @@ Concern = Literal[
     "untested-faults",
     "stuck",
 ]
-"""A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
-and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
-``open`` that money which was planned to move by the end still waits. ``extended`` means that the
-operator kept a day open after its close, and ``overnight`` that credit outlasted its day. ``stuck``
-means that some honest validator decided nothing new after the steps of a schedule.
-``diverged`` means that a validator's ledger was wrong at some time, and ``unserved`` that a party's
-business waited for over a minute because the party had no service. ``censored`` means that
-Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
-means that money settled which an order blocks without the faults; blocked money is no concern.
-``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
-unexpectedly, or that the target of a delayed order paid in a run without a comparison.
-``behind`` means that the network fell behind a steady load in a load test.
-``shortfall`` means that a vault stated less stock than there were tokens, even if only for a time.
-``unmet`` means that an expectation of business is missed, but decides no exit code.
-``untested-faults`` means that a fault had an effect, but met no request and caused no outage."""
+"""A fact that leads the verdict although no check fails, most serious first.
+
+- ``diverged``: A validator's ledger was wrong at some time.
+- ``escaped``: Money settled which an order blocks without the faults. Blocked money is no concern.
+- ``shortfall``: A vault stated less stock than there were tokens, even if only for a time.
+- ``unpaid``, ``failed``, ``late``: Settlements had that outcome.
+- ``overnight``: Intraday credit outlasted its day.
+- ``changed``: The faults changed a balance.
+- ``open``: Money that was planned to move by the end still waits.
+- ``extended``: The operator kept a day open after its close.
+- ``censored``: Byzantine validators kept a request out for ten seconds or more, or faked its
+  result.
+- ``unserved``: A party's business waited for over a minute because the party had no service.
+- ``behind``: The network fell behind a steady load in a load test.
+- ``unmet``: An expectation of business is missed, but decides no exit code.
+- ``untested-order``: The plan unexpectedly made a step wait for the delayed order that blocked it,
+  or the target of a delayed order paid in a run that was not compared with one without faults.
+- ``untested-faults``: A fault had an effect, but met no request and caused no outage.
+- ``stuck``: Some honest validator decided nothing new after the steps of a schedule.
+"""
 Failure = Literal["safety", "liveness"]
 
 

@@ -1,4 +1,8 @@
-"""The backing of a commodity's tokens by its vault's stock, and the shortfalls of a run."""
+"""The backing of a commodity's tokens by its vault's stock, and the shortfalls of a run.
+
+Tokens such as gold stand for metal in a vault. The ledger knows the stock only as the vault reports
+it. A *shortfall* is a period in which that stock is less than the tokens.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +15,7 @@ from chainsim.results.values.acts import AssetTotal
 from scenarios.values.units import PPM
 
 A = TypeVar("A")
+"""The type in which quantities are given, such as ``AssetTotal``."""
 
 
 class Backing(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
@@ -32,7 +37,7 @@ class Backing(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
 
 
 def backing_of(stock: int, outstanding: int, amount: Callable[[int], A]) -> Backing[A]:
-    """The backing for two quantities in minor units, which ``amount`` gives their type."""
+    """The backing for two quantities in minor units. ``amount`` converts each to the type ``A``."""
     missing = max(0, outstanding - stock)
     return Backing(
         stock=amount(stock),

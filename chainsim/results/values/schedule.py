@@ -1,4 +1,10 @@
-"""The part of a run's summary that only a run of the protocol alone has."""
+"""The part of a run's summary that only a run of the protocol alone has.
+
+Such a run has no ledger and no clients. It follows a *schedule*: a list of steps such as
+deliveries, time-outs and restarts. A *token* is a short string that stands for a batch of requests,
+and a *lie* is a message that a Byzantine validator has forged. The *account* tells what each node
+did, line by line.
+"""
 
 from typing import Literal
 
@@ -17,7 +23,7 @@ class Arrival(msgspec.Struct, frozen=True):
 
 
 class FalseField(msgspec.Struct, frozen=True, kw_only=True):
-    """One changed field of a lie."""
+    """One field of a forged message, with its ``true`` value and the ``false`` one sent."""
 
     name: str
     true: str
@@ -25,7 +31,7 @@ class FalseField(msgspec.Struct, frozen=True, kw_only=True):
     source: str = ""
     """The message that the value came from; empty if ``operation`` made it."""
     operation: str = ""
-    """Empty as well if several changes made the value."""
+    """The change that made the false value; empty if it was copied, or took several changes."""
 
 
 class Line(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -36,8 +42,9 @@ class Line(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     subject: str = ""
     """The message, token, timer, peer or note."""
     index: int = 0
+    """The position in the log that a message or decision is about."""
     round: int | None = None
-    """The labels of a message, or the index of a decision."""
+    """The round or view of a message."""
     timer: str = ""
     """The timer that made the nodes send."""
     arrivals: tuple[Arrival, ...] = ()

@@ -1,4 +1,8 @@
-"""Sets of time intervals, in microseconds."""
+"""Sets of time intervals, in microseconds, such as the times at which a node was down.
+
+``Spans`` supports ``&``, ``|`` and ``~`` like a set. ``Spans([(0, 10), (20, 30)]).within(5, 25)``
+is 10, the time that the intervals cover between 5 and 25.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +22,7 @@ class Spans:
         self._spans: Final = [span for span in spans if span[0] < span[1]]
         self._starts: Final = [from_us for from_us, _ in self._spans]
         self._totals: Final = [0, *accumulate(until - since for since, until in self._spans)]
+        """``_totals[n]`` is the total length of the first n intervals."""
 
     def __bool__(self) -> bool:
         return bool(self._spans)
@@ -58,6 +63,7 @@ class Spans:
         return self._before(until_us) - self._before(from_us) if self._spans else 0
 
     def _before(self, at_us: int) -> int:
+        """The total time that the intervals cover before ``at_us``."""
         begun = bisect_right(self._starts, at_us)
         return self._totals[begun] - max(0, self._spans[begun - 1][1] - at_us) if begun else 0
 
@@ -73,6 +79,7 @@ class Membership:
     def __init__(self) -> None:
         self.now: frozenset[str] = frozenset()
         self._changes_us: Final[dict[str, list[int]]] = {}
+        """The times at which each node entered and left the set, alternately."""
 
     def update(self, at_us: int, nodes: Iterable[str]) -> None:
         before, self.now = self.now, frozenset(nodes)

@@ -1,4 +1,9 @@
-"""The outcome of a steady load: the rate served, the backlog and the bottleneck."""
+"""The outcome of a steady load: the rate served, the backlog and the bottleneck.
+
+A *steady load* is a workload that offers requests at a fixed rate. If the network falls behind, a
+*trial* can test a suspected bottleneck: it runs an overload again with one setting doubled or
+halved, which is called a *relief*.
+"""
 
 from fractions import Fraction
 from typing import Final, Literal

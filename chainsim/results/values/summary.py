@@ -1,7 +1,12 @@
 """The summary of a run as plain values, for ``summary.json``, ``--json`` and the terminal.
 
-The field names are the contract of ``--json``; what is added to them goes at the end of a
-struct. Times are microseconds of virtual time unless a name says otherwise.
+The field names are the contract of ``--json``, so new fields go at the end of a struct, and
+summaries of earlier releases must still load. Times are microseconds of virtual time unless a name
+says otherwise.
+
+A *figure* is a named measurement, such as ``uptime_ppm``. A *step* is a planned transaction, and
+an *order* is an authority's ruling, such as a freeze. A *run of the protocol alone* has no ledger
+and no clients.
 """
 
 from __future__ import annotations
@@ -266,7 +271,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def has_unrecorded_fork(self) -> bool:
         """Whether the run ended with a fork, but its release did not record the branches."""
-        is_split = any(it.name == "agreement" and not (it.ok or it.repair) for it in self.checks)
+        is_split = any(
+            check.name == "agreement" and not (check.ok or check.repair) for check in self.checks
+        )
         # A run of the protocol alone has no ledgers, so no release records branches for it.
         return is_split and self.fork is msgspec.UNSET and not self.schedule
 
@@ -342,17 +349,25 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The throughput against that of the run without faults, as text. Early releases stored
         only the two rounded rates."""
         share = self.figures.get("beside_throughput_ppm")
-        if share is None and (it := self.beside):
-            return percent(it.disturbed.throughput_per_hour, it.undisturbed.throughput_per_hour)
+        if share is None and (baseline := self.beside):
+            return percent(
+                baseline.disturbed.throughput_per_hour, baseline.undisturbed.throughput_per_hour
+            )
         return percent(share, PPM)
 
     @property
     def throughput_remark(self) -> str:
-        """``throughput_ratio`` beside the two rates. In real days it is not their ratio."""
-        ratio, it = self.throughput_ratio, self.beside
-        if not (it and self.clock.is_real):
+        """``throughput_ratio``, to be printed next to the two rates.
+
+        With 24-hour days it counts what became final on its day, and says so if it differs from the
+        ratio of the rates.
+        """
+        ratio, baseline = self.throughput_ratio, self.beside
+        if not (baseline and self.clock.is_real):
             return ratio
-        of_rates = percent(it.disturbed.throughput_per_hour, it.undisturbed.throughput_per_hour)
+        of_rates = percent(
+            baseline.disturbed.throughput_per_hour, baseline.undisturbed.throughput_per_hour
+        )
         return ratio if ratio == of_rates else f"{ratio} final on the day"
 
     @property
@@ -360,24 +375,24 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The figures as they were recorded, in the order of their declaration."""
         bounds = {*self.at_least, *(f"finality_{name}" for name in self.finality_over)}
         bounds |= {"longest_recovery"} if "unrecovered" in self.settlement.market else set()
-        found = {}
+        figures = {}
         for name, metric in METRICS.items():
             if metric.per_asset:
                 if self.settlements and (figure := money_figure(name, self.settlements)):
-                    found[name] = figure
+                    figures[name] = figure
                 continue
             value: Any = self
             for step in (metric.field or f"figures.{name}").split("."):
                 value = value.get(step) if isinstance(value, dict) else getattr(value, step)
             if value is not None:
-                found[name] = Measured(name, value, name in bounds)
+                figures[name] = Measured(name, value, name in bounds)
         if self.transactions.offered < self.transactions.submitted:  # not recorded at first
-            del found["transactions_offered"]
-        return found
+            del figures["transactions_offered"]
+        return figures
 
     def shown(self, place: Literal["is_listed", "row", "plain"]) -> list[Measured]:
         """The figures worth displaying whose metric sets the field ``place``."""
-        return [it for it in worth_showing(self.measured) if getattr(it.metric, place)]
+        return [figure for figure in worth_showing(self.measured) if getattr(figure.metric, place)]
 
     @property
     def effective_faults(self) -> list[FaultLine]:
@@ -388,7 +403,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def ends_stalled(self) -> bool:
         """Whether liveness is violated, and the measured run ends in an outage."""
         fails = any(check.kind == "liveness" and not check.ok for check in self.checks)
-        return fails and any(it.state in OUTAGE_STATES for it in self.service.periods[-1:])
+        return fails and any(period.state in OUTAGE_STATES for period in self.service.periods[-1:])
 
     def waits(self) -> dict[str, str]:
         """Describe what each lagging or view-changing node waits for; in a stall, every node."""
@@ -436,5 +451,5 @@ def _with_subject(line: ExpectationLine) -> ExpectationLine:
     """Fill in an expectation's ``subject`` from its name, for summaries up to release 0.3.0."""
     word = line.name.partition(" ")[0]
     other: Subject = "step" if "." in word else "refusals"
-    subject = next((it for it in get_args(Subject) if it == word), other)
+    subject = next((known for known in get_args(Subject) if known == word), other)
     return msgspec.structs.replace(line, subject=line.subject or subject)

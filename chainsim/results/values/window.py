@@ -1,12 +1,13 @@
-"""The window of a simulated run: the time from 0 that its figures cover.
+"""The window of a simulated run: the time from 0 that its figures, such as uptime, cover.
 
 A simulation stops once no work is left, and any late event postpones that, even a fault without
-effect. So in real days the window follows from the scenario alone, and the idle rest of it counts.
-From schema 6 on, that holds for all days. Under older schemas with compressed days, ``duration`` is
-only a limit, which is often far beyond the work.
+effect. The stop would thus be an unfair end for figures. So with *real days* (24 virtual hours
+each) the window follows from the scenario alone, and its idle rest counts. From version 6 of the
+scenario schema, that holds for all days. Under older schemas with shorter, *compressed* days,
+``duration`` is only a limit, which is often far beyond the work.
 
 Traffic and machines' load are measured only until the simulation stops. So is everything in an
-interrupted or real run.
+interrupted run, or in one of real processes.
 """
 
 from __future__ import annotations
@@ -59,7 +60,9 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
     """
     end_us = scenario.duration
     if not ends_with_duration(scenario):
-        end_us = max((getattr(it, "stop", None) or 0 for it in scenario.workload), default=0)
+        end_us = max(
+            (getattr(workload, "stop", None) or 0 for workload in scenario.workload), default=0
+        )
         if hours:
             end_us = max(end_us, hours.of_day_at(max(stopped_us, end_us - 1))[1])
     return max(stopped_us, min(end_us, scenario.duration))

@@ -1,4 +1,8 @@
-"""The parts of a run's summary that count and time its messages and transactions."""
+"""The parts of a run's summary that count and time its messages and transactions.
+
+A request is *offered* once it is due, *submitted* once its client has sent it, and *final* once the
+client has its result. Until then it is *open*.
+"""
 
 from typing import Final
 
@@ -9,6 +13,7 @@ from chainsim.results.values.steady_load import ServedLoad
 from chainsim.support.text.quantities import seconds
 
 MAX_CLIENTS: Final = 10
+"""The number of clients that a summary lists."""
 
 
 class Messages(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,1 +1,4 @@
-"""The wording that is stored with a run, or that a layer below ``report`` needs."""
+"""Sentences that are needed before the package ``report``, which words all other results, runs.
+
+They are stored with a run, or are used by packages that may not import ``report``.
+"""

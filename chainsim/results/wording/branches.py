@@ -1,4 +1,8 @@
-"""Says where a ledger forked, and on which of its branches a run was measured."""
+"""Says where a ledger forked, and on which of its branches a run was measured.
+
+A *branch* is one of the conflicting chains after a fork. The figures of money follow only one of
+them, so outputs must say which.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Words the cause of a difference from the run without faults, also for the stored tables."""
+"""Words the cause of a difference between a run and the same run without faults.
+
+The summary and the stored tables use these clauses, such as "bank-a was absent". A *move* is an
+investor's change of custodian; it *overtakes* a delayed deal that still uses the old account. An
+*entry node* is one through which a party sends its transactions.
+"""
 
 from __future__ import annotations
 
@@ -29,42 +34,42 @@ _IN_OUTAGE: Final[dict[Kind, str]] = {
 """The clauses for causes whose root is an outage; they blame no sender."""
 
 
-def cause(found: Cause) -> str:
+def cause(root: Cause) -> str:
     """A cause as a clause: ``bank-a was absent``. Different causes can have the same clause."""
-    return brief_cause(found) + outage_of(found)
+    return brief_cause(root) + outage_of(root)
 
 
-def outage_of(found: Cause) -> str:
+def outage_of(root: Cause) -> str:
     """The end of a cause's clause, which describes its outage; empty if it has none."""
-    return f" ({found.outage})" if found.outage else ""
+    return f" ({root.outage})" if root.outage else ""
 
 
-def brief_cause(found: Cause) -> str:
+def brief_cause(root: Cause) -> str:
     """A cause as a clause, without the description of its outage."""
-    if found.move:
-        delay = f" while {brief_cause(found.delay)}" if found.delay else ""
-        return f"{move_name(found.move)} {_effect_of(found.move)}{delay}"
-    clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
-    if found.is_faked:
+    if root.move:
+        delay = f" while {brief_cause(root.delay)}" if root.delay else ""
+        return f"{move_name(root.move)} {_effect_of(root.move)}{delay}"
+    clause = "{censor} censored {party}" if root.censor else _CAUSES[root.kind]
+    if root.is_faked:
         clause = "{type} of {party} was falsely confirmed and never executed"
-    if found.entry_nodes and not found.censor:
+    if root.entry_nodes and not root.censor:
         clause = "{party} {was} absent while the {entry}"
-    if found.outage and found.kind == "absent":
+    if root.outage and root.kind == "absent":
         clause += ", and then the network was out"
-    elif found.outage:
-        clause = _IN_OUTAGE.get(found.kind, clause)
-    parties = list(found.parties)
+    elif root.outage:
+        clause = _IN_OUTAGE.get(root.kind, clause)
+    parties = list(root.parties)
     return clause.format(
-        type=found.type,
+        type=root.type,
         party=names(parties) if len(parties) > NODES_NAMED else listed(parties),
         was="were" if len(parties) > 1 else "was",
-        censor="a coalition" if found.by_coalition else found.censor,
-        entry=entry_failure(dict(found.entry_nodes or ())),
+        censor="a coalition" if root.by_coalition else root.censor,
+        entry=entry_failure(dict(root.entry_nodes or ())),
     )
 
 
 def move_name(move: Overtake) -> str:
-    """``the move of east to west``."""
+    """Name a move, as in ``the move of east to west``."""
     return f"the move of {move.subject} to {move.to}"
 
 

@@ -1,4 +1,8 @@
-"""Formats downtime and its causes, for ``seats`` and for expectations."""
+"""Formats the expected downtime of a validator set, and its causes.
+
+The command ``chainsim seats``, which assesses a validator set, and the expectation
+``max_downtime_per_year`` use this.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,7 @@ def cause(contributor: Contributor) -> str:
 
 def number(value: float) -> str:
     """Format a number with three significant digits, or with all digits before the point."""
+    # From 999.5 on, three significant digits would be printed as 1e+03.
     return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
 
 

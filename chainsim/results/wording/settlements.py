@@ -1,4 +1,7 @@
-"""Words the counts and amounts of settlements that the lines of expectations store."""
+"""Words the counts and amounts of settlements, as in "2 failed, 40 on time".
+
+The results of a scenario's expectations store these texts in the run's summary.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,8 @@ LABELS: Final[dict[Outcome, str]] = {
 
 
 def on_time(owed: Obligations) -> str:
-    """The label of the outcome ``on-time``, which only claims a deadline that all such rows had."""
+    """The label of the outcome ``on-time``: "on time" only if all such settlements had a
+    deadline."""
     if owed.had_deadlines:
         return LABELS["on-time"]
     return "not late" if owed.count("late") else "settled"

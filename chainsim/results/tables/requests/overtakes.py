@@ -1,8 +1,12 @@
-"""Finds the steps that used an account after a ``move`` had taken its owner away from it.
+"""Finds the planned steps that used an investor's old account after a change of custodian.
 
-A name means its account at the verb's planned time, so a delayed deal still uses the old account.
-If it takes from that account, the ledger refuses it. If it delivers there, a later step may miss
-the amount in the new account. All of this is in the receipts of one run.
+A *verb* is a scenario's action of several transactions, such as a sale. The verb ``move`` opens
+accounts at a new custodian and transfers the investor's holdings there. It *overtakes* a deal that
+was planned before it but is executed after it, because a deal's accounts are fixed at its planned
+time. If the deal takes from the old account, the ledger refuses it. If it delivers there, a later
+step may miss the amount in the new account.
+
+``root_causes`` uses this to blame the move for such failures. The receipts of one run suffice.
 """
 
 from __future__ import annotations
@@ -25,7 +29,7 @@ Holding = tuple[str, str]
 
 
 class LateCredit(NamedTuple):
-    """The minor units that the step ``row`` brought to an old account after its ``move``."""
+    """An amount, in minor units, that the step ``row`` brought to an old account after a move."""
 
     row: RequestRow
     asset: str
@@ -48,15 +52,19 @@ class Overtakes:
     def __init__(self, planned: Sequence[RequestRow]) -> None:
         self.credits: Final[list[LateCredit]] = []
         self.of_steps: Final[dict[int | None, Overtake]] = {}
-        """By position: the steps that a move left without funds or sent to an old account, and
-        the move's own transfers that came before such a step."""
+        """The overtaking move, by a step's position in the plan. It covers the steps that a move
+        left without funds or sent to an old account, and the move's own transfers that came before
+        such a step."""
         self._runs: Final = defaultdict[str, list[RequestRow]](list)
+        """The steps of each execution of a verb."""
         self._transfers: Final = defaultdict[Holding, list[RequestRow]](list)
         """By old holding: the transfers of moves that were executed, or found nothing to take."""
         for row in planned:
             if row.plan and row.plan.verb:
                 self._runs[row.plan.run_id].append(row)
         for opening, *transfers in self._runs.values():
+            # A lane is one customer's part of a move: it opens the new account, and then makes one
+            # transfer for each holding.
             if opening.plan and opening.plan.lane:
                 for holding, row in zip(opening.plan.lane.holdings, transfers, strict=False):
                     if row.succeeded or row.reason == NEEDLESS:

@@ -1,8 +1,12 @@
-"""Says whether an authority's order would stop a row, from what the order's type declares.
+"""Says whether an authority's order, such as a freeze, would have stopped a settlement.
 
-``blocking`` explains the rows that an order has stopped, and reads the ledger's state for that.
-The rows here settled before their order took effect, so no state shows the answer. In doubt, a
-row counts as stopped: the run then asks for a comparison, which measures what escaped.
+A fault can delay an order, so that a settlement *escapes* it. Each type of order declares whose
+business it stops (``RESTRAINT``), and this module applies that declaration to a row of the table of
+settlements. The ledger's state can't give the answer, since the row settled before the order took
+effect. (``blocking`` explains the rows that an order did stop.)
+
+In doubt, a row counts as stopped. The run then asks for a comparison with a run without faults,
+which measures what escaped.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ from nodes.ledger.values.records import LIMITS
 from scenarios.plan.remedies import UNFUNDED
 
 _BETWEEN_PARTIES: Final = ("transfer", "payment", "trade", "allotment")
-"""The kinds of row for which both sides must be admitted. A holder's income needs no such thing."""
+"""The kinds of row in which both sides must be allowed to do business, unlike a coupon's holder."""
 _HALTED: Final = (*_BETWEEN_PARTIES, "mint", "buy-back")
 """The kinds of row that a halt of their series stops."""
 
@@ -44,6 +48,7 @@ def stopped_party(order: RequestRow, body: tx.Body, row: Movement, table: Settle
 def _stops(
     order: RequestRow, body: tx.Body, row: Movement, leg: Leg, table: SettlementTable
 ) -> bool:
+    """Whether ``order``, whose transaction is ``body``, forbids one leg of a row."""
     assert body.RESTRAINT is not None
     target = getattr(body, "party", "") or table.owner(getattr(body, "account", ""))
     giver, taker = table.owner(leg.source), table.owner(leg.target)
@@ -86,7 +91,7 @@ def _settles_anyway(order: RequestRow, row: Movement, table: SettlementTable) ->
 
 
 def _halted_party(order: tx.SeriesHalt, row: Movement, table: SettlementTable) -> str:
-    """The party that gave the series to another in a row, or to which it was issued; else empty."""
+    """The party whose delivery or issue of a series the halt would have stopped; else empty."""
     if row.kind not in _HALTED:
         return ""
     for account in row.amounts:

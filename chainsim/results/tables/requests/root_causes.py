@@ -1,6 +1,10 @@
-"""Finds the root cause of each step that failed or has no result. It needs no second run.
+"""Finds the root cause of each planned step that failed or has no result, from one run alone.
 
-Only certain links are followed: from a step to an earlier one of its verb, to the failed
+For example, a payment that was never sent because its payer's registration failed has that
+registration as its root. A *verb* is a scenario's action of several steps; the verb ``move`` takes
+an investor's holdings to a new custodian. A step is *held* while it waits to be sent.
+
+Only proven links are followed: from a step to an earlier one of its verb, to the failed
 registration of a party or account that it needs, to the ``move`` that took its funds, and to the
 step or party for which it was still held. Any other refusal by the ledger is its own root, since
 nothing proves which earlier failure led to it.
@@ -36,9 +40,9 @@ class Roots:
         self._of_steps: Final[dict[int | None, RootCause]] = {}
         self._of_verbs: Final[dict[str, RootCause]] = {}
         self._unregistered: Final[dict[str, RootCause]] = {}
-        """By party: why the ledger has not registered it."""
+        """Party -> the root cause of its failed registration."""
         self._unopened: Final[dict[str, RootCause]] = {}
-        """By account: why a move has not opened it."""
+        """Account -> the root cause of a move's failure to open it."""
         for row in requests.planned:
             if row.plan is None:
                 continue
@@ -59,8 +63,8 @@ class Roots:
                 self._unopened[new_account] = root
 
     def of(self, row: RequestRow) -> RootCause:
-        """The root cause of a planned step. One that the ledger accepted to no effect, such as a
-        settlement that delivered nothing, is its own."""
+        """The root cause of a planned step. A step that the ledger accepted to no effect, such as a
+        settlement that delivered nothing, is its own root."""
         return self._of_steps.get(row.step) or self._moved(row) or _at(row, "failed")
 
     def cause_of(self, row: RequestRow, *, with_absence: bool) -> Cause | None:

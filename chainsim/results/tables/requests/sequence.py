@@ -1,11 +1,13 @@
-"""Finds where the wait of each verb without ``at`` starts, for all figures and tables.
+"""Decides how much of its waiting counts against a verb that has no planned time.
 
-Such verbs are all due at once, so the time that the *prompt* steps above a verb take is no part of
-its wait. Any other time is a standstill, which counts for every step behind it.
+A *verb* is a scenario's action, such as ``pay``. Verbs without ``at`` are all due at once and run
+one after the other, so the tenth would seem slow even on a healthy network. The time that *prompt*
+steps above a verb take is therefore no part of its wait. Any other time is a standstill, which
+counts for every step behind it.
 
-A step follows the last result that the steps above it get before it is sent, and is prompt if its
-own result comes within a tolerance after that. So no time goes uncounted: a step that overtakes a
-stuck one, or is still behind it at the end of the run, has waited as long as that one.
+A step can begin at the last result that the steps above it get before it is sent. It is prompt if
+its own result comes within a tolerance after that. So no time goes uncounted: a step that overtakes
+a stuck one, or is still behind it at the end of the run, has waited as long as that one.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from scenarios.verbs.spec import PlannedVerb
 
 
 class _Progress(NamedTuple):
-    """A moment at which a list could go on, with the earlier times that were no standstill."""
+    """A moment at which a list of verbs could go on, and the prompt intervals before it."""
 
     at_us: int
     prompt: Spans
@@ -41,28 +43,32 @@ def set_starts(
     outages: Spans,
     tolerance_us: int,
 ) -> None:
-    """Set ``prompt`` in the requests of verbs. ``seated_us`` has the time at which each change of
-    seats took effect, by the position of its last step."""
+    """Set ``prompt``, the intervals that don't count as waiting, in the requests of verbs.
+
+    ``seated_us`` has the time at which each change of the validator set took effect, keyed by the
+    position of its last step in the plan.
+    """
     steps = {row.step: row.plan for row in planned if row.plan and row.plan.verb}
     verbs = {plan.verb: plan.workload for plan in steps.values() if plan.verb}
     if all(verb.spec.at is not None and not verb.spec.admit for verb in verbs):
         return
-    requests = defaultdict[PlannedVerb | None, list[tuple[RequestRow, int]]](list)
+    requests_by_verb = defaultdict[PlannedVerb | None, list[tuple[RequestRow, int]]](list)
     further = (row for row in due if row.is_superseded or row.cleans_up is not None)
     for row in sorted((*planned, *further), key=_offered_us):
         if plan := steps.get(row.step if row.cleans_up is None else row.cleans_up):
-            requests[plan.verb].append((row, plan.at_us))
-    lists = defaultdict[int | None, list[_Progress]](lambda: [_Progress(0, Spans())])
+            requests_by_verb[plan.verb].append((row, plan.at_us))
+    progress_by_workload = defaultdict[int | None, list[_Progress]](lambda: [_Progress(0, Spans())])
     for verb, workload in verbs.items():
-        results = lists[workload]
-        turn = _followed(results, *requests[verb][0])
-        for row, planned_us in requests[verb]:
+        results = progress_by_workload[workload]
+        turn = _followed(results, *requests_by_verb[verb][0])
+        for row, planned_us in requests_by_verb[verb]:
             if verb.spec.at is None:
                 row.prompt = tuple(turn.prompt.between(row.due_us, NEVER_US))
             if row.offered_us is None:
                 continue
             began = _followed(results, row, planned_us)
-            # A vote on a seat waits for a candidate, or for the change before it. No user does.
+            # A vote on the validator set waits for a candidate, or for the change before it. That
+            # wait delays no user, so it is prompt unless the network was out of service.
             if row.type == "VALIDATOR_UPDATE" and not outages.within(began.at_us, row.offered_us):
                 began = began.promptly_until(row.offered_us)
                 row.prompt = tuple(began.prompt.between(row.due_us, NEVER_US))
@@ -72,13 +78,14 @@ def set_starts(
             if ended_us - began.at_us <= tolerance_us:
                 ended = began.promptly_until(ended_us)
             insort(results, ended, key=_TIME)
-            # No request is open while a seat takes effect, so an outage then hits the next verb.
+            # No request is open while a new validator set takes effect, so an outage in that time
+            # counts for the next verb.
             if row.step in seated_us and not outages.within(ended_us, seated_us[row.step]):
                 insort(results, ended.promptly_until(seated_us[row.step]), key=_TIME)
 
 
 def _followed(results: Sequence[_Progress], row: RequestRow, planned_us: int) -> _Progress:
-    """The moment from which a request could be sent. Nothing before its planned time held it up."""
+    """The progress from which a request could be sent. Time before ``planned_us`` is prompt."""
     last = results[bisect_right(results, _offered_us(row), key=_TIME) - 1]
     return _Progress(max(last.at_us, planned_us), last.prompt | Spans([(0, planned_us)]))
 

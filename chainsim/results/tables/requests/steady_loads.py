@@ -1,10 +1,11 @@
-"""Measures the rate at which the network served each workload that has a rate.
+"""Measures whether the network kept up with each steady load, and at which rate it served it.
 
-``latency_trend`` judges all arrivals together, and those of each client. The worst verdict counts,
-and the rate follows from it:
+A *steady load* is a workload that offers *arrivals*, such as payments or trades, at a fixed rate.
+``latency_trend`` judges whether their latency grows, for all arrivals together and for those of
+each client. The worst verdict counts, and the served rate follows from it:
 
 - If the network kept up, the rate is the number of results divided by the load's duration.
-- If it fell behind, it is the offer, less the part that the growth of latency shows to be queueing.
+- If it fell behind, the rate is the offered rate divided by (1 + the growth of latency).
 - Without a verdict, that growth may be chance, such as one retransmission. The rate then comes from
   the results alone: their count, or their pace if a backlog built up. The same holds if the growth
   is unknown.
@@ -37,12 +38,13 @@ from scenarios.values.units import HOUR_US
 from scenarios.workload.steady import Steady
 
 MIN_SERVED_SHARE: Final = Fraction(98, 100)
-"""A rough estimate takes a pace of this share of the offer for the whole offer."""
+"""A pace of at least this share of the offered rate counts as serving the whole load."""
 CLIENT_ARRIVALS: Final = 30
-"""With fewer arrivals, chance decides the trend of one client's latency."""
+"""Minimum number of arrivals for judging one client's trend. With fewer, chance decides it."""
 OPENING_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT")
 """The transactions of a trade that another one follows."""
 _WORST_FIRST: Final = (False, None, True)
+"""The values of ``Trend.keeps_up``: fell behind, no verdict, kept up."""
 
 
 class Period(NamedTuple):
@@ -55,15 +57,17 @@ class Period(NamedTuple):
 
 def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
     """The last transaction of each arrival of the workload ``index``."""
-    own = (row for row in rows if row.workload == index and not row.is_credit)
-    return [row for row in own if row.type not in OPENING_STEPS and not row.is_superseded]
+    of_workload = (row for row in rows if row.workload == index and not row.is_credit)
+    return [row for row in of_workload if row.type not in OPENING_STEPS and not row.is_superseded]
 
 
 def fault_changes_us(scenario: Scenario, lines: Iterable[FaultLine]) -> list[int]:
     """The times at which faults began or ended. A fault that repeats counts as one lasting fault,
     because no load could outlast it otherwise."""
     # A search may add faults to a run that its scenario doesn't have; those never repeat.
-    repeats_until = {index: it.until for index, it in enumerate(scenario.faults) if it.every}
+    repeats_until = {
+        index: fault.until for index, fault in enumerate(scenario.faults) if fault.every
+    }
     starts_us: dict[int, int] = {}
     ends_us: dict[int, int | None] = {}
     for line in lines:
@@ -111,14 +115,14 @@ def _periods(
     planned: Sequence[tuple[int, int]],
     end_us: int,
 ) -> Iterator[Period]:
-    """Judges each period by itself, because a night would drain any backlog."""
+    """Yield each period with its own trend, because a night would drain any backlog."""
     lag_us = workload.last_step_us
     starts_us = [start_us + lag_us for start_us, _ in planned]
     changes_us = fault_changes_us(scenario, requests.history.faults)
     groups: list[list[RequestRow]] = [[] for _ in planned]
     for row in rows:
         groups[max(0, bisect_right(starts_us, row.due_us) - 1)].append(row)
-    for (start_us, planned_stop_us), own in zip(planned, groups, strict=True):
+    for (start_us, planned_stop_us), period_rows in zip(planned, groups, strict=True):
         stop_us = min(planned_stop_us, end_us - lag_us)
         if start_us >= stop_us:
             continue
@@ -130,10 +134,10 @@ def _periods(
             long_us=long_load_us(workload.requests_per_hour),
             block_interval_us=scenario.consensus.block_interval,
         )
-        trend = _worst_trend(requests, own, judge)
-        if any(row.reason == QUEUE_FULL for row in own):  # The backlog can grow no further.
+        trend = _worst_trend(requests, period_rows, judge)
+        if any(row.reason == QUEUE_FULL for row in period_rows):  # The backlog can grow no further.
             trend = Trend(False, trend.judged_us, trend.growth or None)
-        yield Period((start_us, stop_us), own, trend)
+        yield Period((start_us, stop_us), period_rows, trend)
 
 
 def _worst_trend(
@@ -147,11 +151,11 @@ def _worst_trend(
         rows_by_client[row.client].append(row)
     trends = [overall]
     queued = Fraction(0)  # The arrivals that the growing clients added to their backlogs.
-    for own in rows_by_client.values():
-        trend = judge(list(_waits(requests, own)))
-        if trend.growth and len(own) >= CLIENT_ARRIVALS:
+    for client_rows in rows_by_client.values():
+        trend = judge(list(_waits(requests, client_rows)))
+        if trend.growth and len(client_rows) >= CLIENT_ARRIVALS:
             trends.append(trend)
-            queued += len(own) * trend.growth / (1 + trend.growth)
+            queued += len(client_rows) * trend.growth / (1 + trend.growth)
     worst = min(trends, key=lambda trend: _WORST_FIRST.index(trend.keeps_up))
     if worst is overall:
         return overall
@@ -160,7 +164,7 @@ def _worst_trend(
 
 
 def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
-    """The latencies for which the network answers: not the time in which a client was down."""
+    """Yield the latency of each request, less the time in which its client was down."""
     for row in rows:
         if row.final_us is not None:
             down_us = requests.client_down_us(row)
@@ -172,6 +176,7 @@ def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
 def _served(
     requests: Requests, index: int, workload: Steady, periods: Sequence[Period]
 ) -> ServedLoad:
+    """Sum up the periods of a load. The period with the worst trend gives the verdict."""
     rows = [row for period in periods for row in period.rows]
     codes = Counter(row.code for row in rows if row.final_us is not None)
     results, still_open = codes.total(), sum(row.open for row in rows)
@@ -214,7 +219,7 @@ def _served(
         )
     if still_open:  # Their client is down, so the network was never offered the whole load.
         return load
-    cleared_us = max((it.trend.cleared_us or 0 for it in periods), default=0) or None
+    cleared_us = max((period.trend.cleared_us or 0 for period in periods), default=0) or None
     kept_up_us = total_us([period.trend.judged_us for period in periods])
     return replace(load, keeps_up=True, kept_up_us=kept_up_us, cleared_us=cleared_us)
 
@@ -251,9 +256,9 @@ def _main_delay(requests: Requests, index: int, since_us: int, until_us: int) ->
     of_faults: Counter[Delay] = Counter()
     of_stages: Counter[Delay] = Counter({"network": 0})
     total_us = 0
-    for client, own in requests.by_client().items():
+    for client, client_rows in requests.by_client().items():
         absent = requests.away.get(client, Spans()) & ~requests.outages
-        for row, parts in requests.parts(own):
+        for row, parts in requests.parts(client_rows):
             if row.workload == index and since_us <= row.due_us <= until_us:
                 total_us += requests.wait_us(row)
                 of_faults["outage"] += requests.outage_us(row)

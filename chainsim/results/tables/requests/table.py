@@ -1,8 +1,12 @@
 """The table of requests: a row for each planned transaction, with its waiting time by cause.
 
+The figures of finality and throughput are queries on this table. A *step* is one transaction of the
+scenario's plan, and a *verb* is an action of several steps, such as ``pay`` or ``move`` (an
+investor's change of custodian). A *ticket* numbers the requests that are handed to one client.
+
 A wait runs from the planned time, so that a step that is sent late can't hide its delay
-(coordinated omission), and to the end of the run if there is no result. For a verb without ``at``,
-it leaves out the prompt steps above it (``sequence``).
+(coordinated omission), and to the end of the run if there is no result. A verb without a planned
+time just follows the verbs above it, whose normal duration is left out of its wait (``sequence``).
 """
 
 from __future__ import annotations
@@ -84,11 +88,12 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     stops: Mapping[int | None, str] = {}
     """The steps at which verbs ended without a refusal by the ledger, each with the code."""
     stopped_us: Mapping[int | None, int] = {}
-    """When each of those verbs ended."""
+    """The time at which each verb in ``stops`` ended, by the same step."""
     seats: Mapping[int, Seat] = {}
-    """By last step: what each verb that has taken effect did to its subject's seat."""
+    """The change that each verb made to the validator set, by the verb's last step."""
     leftovers: Mapping[object, tuple[Leftover, ...]] = {}
-    """By the first step of each lane of a ``move`` that has ended: what it has left."""
+    """The holdings that an ended ``move`` left behind, by the first step of each customer's
+    part."""
     candidates: frozenset[NodeId] = frozenset()
     """The nodes whose ``admit`` has given them access, and has no outcome yet."""
     probes: frozenset[Digest] = frozenset()
@@ -118,8 +123,10 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
-        """The part of a request's wait in which the network served, but a user's machine was down:
-        its own client, or one that it was held for. Time in which that was also cut off counts.
+        """The part of a request's wait in which the network served, but a user's machine was down.
+
+        That machine is its own client, or one that it was held for. Time in which the machine was
+        also cut off from the network is not included.
         """
         down = self._machines.of(row) if self.downtime else ()
         if self.downtime and row.plan and row.plan.ordering == "day-end":
@@ -213,25 +220,27 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def by_client(self) -> dict[NodeId, list[RequestRow]]:
         """The requests of each client, in the order in which they are handed to that client."""
-        found = defaultdict(list)
+        rows_by_client = defaultdict(list)
         for row in self.rows:
-            found[row.client].append(row)
-        for own in found.values():
-            own.sort(key=attrgetter("ticket"))
-        return found
+            rows_by_client[row.client].append(row)
+        for client_rows in rows_by_client.values():
+            client_rows.sort(key=attrgetter("ticket"))
+        return rows_by_client
 
     def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
         """Split the waiting time of each of one client's requests (``own``) into its causes."""
         queued = [row for row in own if row.sent_us is not None or row.open]
         down = self.downtime.get(own[0].client) or _NONE
-        number, first, room_us = 0, 0, 0
+        number, first, window_free_us = 0, 0, 0
         for row in own:
             if row.sent_us is not None or row.open:
                 number = row.number or number + 1
             # A request fits the window once all requests a window before it are settled.
             while first < len(queued) and 0 < queued[first].number <= number - self.window:
                 earlier = queued[first]
-                room_us = max(room_us, earlier.final_us or earlier.refused_us or NEVER_US)
+                window_free_us = max(
+                    window_free_us, earlier.final_us or earlier.refused_us or NEVER_US
+                )
                 first += 1
             end_us = self.ended_us(row)
             due_us = end_us if row.offered_us is None else row.offered_us
@@ -241,7 +250,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             if row.batch is not None:
                 executed_us = min(max(sent_us, row.batch.executed_us or 0), end_us)
                 proposed_us = min(max(sent_us, row.batch.proposed_us or 0), executed_us)
-            full_us = max(due_us, min(sent_us, room_us))
+            full_us = max(due_us, min(sent_us, window_free_us))
             down_us = down.within(due_us, sent_us)
             window_us = full_us - due_us - down.within(due_us, full_us)
             sending = down_us, window_us, sent_us - due_us - down_us - window_us
@@ -264,7 +273,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def _only_down(self) -> dict[NodeId, Spans]:
         """The downtime of each client, less the time in which it was also cut off."""
         cut_off = self.service.down_and_cut_off or {}
-        return {node: it & ~Spans(cut_off.get(node, ())) for node, it in self.downtime.items()}
+        return {node: down & ~Spans(cut_off.get(node, ())) for node, down in self.downtime.items()}
 
     @lazy
     def _machines(self) -> MachineWaits:
@@ -281,8 +290,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 _NONE: Final = Spans()
 _UNISSUED: Final = 1 << 60
+"""The offset added to a step's position to make a ticket, if the step is due but still held."""
 _NOT_DUE: Final = 1 << 61
-"""The offset added to a step's position to make a ticket, if no client has got the step."""
+"""The offset added to a step's position to make a ticket, if the step never became due."""
 
 
 def read_requests(
@@ -300,8 +310,8 @@ def read_requests(
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {
-        n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n, waited_for=waited_for(it))
-        for n, it in log.held.items()
+        n: RequestRow(hold.node, _UNISSUED + n, hold.at_us, step=n, waited_for=waited_for(hold))
+        for n, hold in log.held.items()
     }
     planned, due = [], [*rows.values(), *held.values()]
     for index, (submission, client) in zip(positions or count(), plan, strict=False):
@@ -328,8 +338,8 @@ def read_requests(
         planned=planned,
         deferred=dict(log.deferred),
         absent=dict(log.absent),
-        stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
-        stopped_us={n: it.at_us for n, it in log.dropped.items() if it.is_cause},
+        stops={n: drop.code for n, drop in log.dropped.items() if drop.is_cause},
+        stopped_us={n: drop.at_us for n, drop in log.dropped.items() if drop.is_cause},
         seats=dict(log.seats),
         leftovers={lane.step: lane.leftovers for lane in log.lanes},
         candidates=frozenset(log.candidates),

@@ -1,4 +1,9 @@
-"""Groups the table of requests by verb, and finds the outcome of each verb."""
+"""Groups the table of requests by verb, and finds the outcome of each verb.
+
+A *verb* is a scenario's action, such as ``pay``, that sends all the transactions that it needs. If
+a verb fails half-way, *clean-up* requests cancel what it has begun. The verb ``move`` takes
+customers to a new custodian, with one *lane* of transactions for each customer.
+"""
 
 from __future__ import annotations
 
@@ -59,21 +64,24 @@ class Verbs:
     def other_ending(
         self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
     ) -> tuple[RequestRow, str] | None:
-        """A transaction of a move that neither succeeded nor ended with ``code``, and its own code,
-        which is empty without a result. Only the first refusal is the outcome of a move."""
+        """Find a transaction of a move that neither succeeded nor ended with ``code``.
+
+        Returns it with its own code, which is empty without a result. A move's outcome names only
+        its first refusal, and so doesn't show such a transaction.
+        """
         ended = set[str]()
         for row in self.steps[verb]:
             if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
                 continue
             customer = row.plan.lane.customer
             receipt = receipts.get((party_of(row.client), row.number))
-            own = receipt.code if receipt else ""
-            if not own and row.step is not None:
-                own = self._stops.get(row.step, "")
-            if own == code:
+            row_code = receipt.code if receipt else ""
+            if not row_code and row.step is not None:
+                row_code = self._stops.get(row.step, "")
+            if row_code == code:
                 ended.add(customer)  # Its remaining transactions may never be sent.
-            elif own != OK and (own or customer not in ended):
-                return row, own
+            elif row_code != OK and (row_code or customer not in ended):
+                return row, row_code
         return None
 
 
@@ -83,7 +91,11 @@ def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ..
     issues = [verb for verb in verbs.steps if verb.purchase]
     if not issues:  # Most runs need no further pass over the chain.
         return ()
-    receipts = {(it.client, it.number): it for it in chain if not requests.is_copy(it)}
+    receipts = {
+        (receipt.client, receipt.number): receipt
+        for receipt in chain
+        if not requests.is_copy(receipt)
+    }
     return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
 
 

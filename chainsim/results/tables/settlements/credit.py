@@ -1,9 +1,11 @@
-"""Each bank's intraday credit of each day, from the debts in the audit's books.
+"""Measures how much intraday credit each bank drew, used and kept overnight on each day.
 
-Draws and repayments are no rows of the table of settlements, so no total of that table has them.
+The debts come from ``Books``, the copy of the ledger's state that the money checks (the *audit*)
+keep. A bank *uses* the part of its debt that its free cash couldn't repay.
 
-They change no net debit. Their waits count in ``finality_*``, but not in ``longest_wait`` or
-``submit_to_final_*``.
+Draws and repayments are no rows of the table of settlements, so no total of that table has them,
+and they change no net debit. Their waits count in the summary's ``finality_*`` figures, but not in
+``longest_wait`` or ``submit_to_final_*``.
 """
 
 from __future__ import annotations
@@ -55,7 +57,7 @@ class CreditMeter:
     """Follows the banks' debts, and the free cash in the accounts that received the credit."""
 
     def __init__(self, books: Books, clock: Clock | None, plan: Sequence[Submission]) -> None:
-        """A deployment has no ``clock``: its days end when the ledger opens the next."""
+        """``clock`` is None for real nodes, whose days end when the ledger opens the next."""
         self._books: Final = books
         self._clock: Final = clock
         self.lent: Final = Counter[tuple[str, str]]()
@@ -63,7 +65,7 @@ class CreditMeter:
         self._accounts: Final = defaultdict[_Borrower, set[str]](set)
         self._positions: Final = defaultdict[_Period, dict[_Borrower, _Position]](dict)
         self._awaited: Final[set[tuple[_Period, str, str]]] = set()
-        """(day, cash account, series) of each daily draw that no block of its day has had."""
+        """(day, cash account, series) of each planned daily draw not yet executed on its day."""
         for step in plan:
             draw = decode_body(step.operation) if step.ordering == "day-start" else None
             if isinstance(draw, CreditDraw):
@@ -154,17 +156,21 @@ class CreditMeter:
 
     def _after(self, period: _Period, borrower: _Borrower, before: _Position) -> _Position:
         """The position at the end of a period, with maxima that include those ``before`` it."""
-        own = self._positions.get(period, {}).get(borrower, before)
-        return own._replace(
-            max_debt=max(own.max_debt, before.max_debt), max_use=max(own.max_use, before.max_use)
+        position = self._positions.get(period, {}).get(borrower, before)
+        return position._replace(
+            max_debt=max(position.max_debt, before.max_debt),
+            max_use=max(position.max_use, before.max_use),
         )
 
 
 def spliced(
     own: Sequence[CreditDay], undisturbed: Sequence[CreditDay], clock: Clock, stop_us: int
 ) -> Sequence[CreditDay]:
-    """The days of a run that equals the ``undisturbed`` one from ``stop_us``. The overnight debts
-    are exact, but the line and the peak use of that day are the undisturbed ones."""
+    """Join a stopped run's days (``own``) with those of the run without faults.
+
+    The two runs are equal from ``stop_us``. The overnight debts are exact, but the line and the
+    peak use of the day of ``stop_us`` are those of the ``undisturbed`` run.
+    """
     if stop_us == NEVER_US:
         return own
     today = clock.date(stop_us) or date.min

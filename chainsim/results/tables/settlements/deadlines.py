@@ -1,4 +1,10 @@
-"""Decides when each row of the table of settlements was due, and whether it settled by then."""
+"""Decides when each row of the table of settlements was due, and whether it settled by then.
+
+A row is due at the earliest of its limits: a deadline that its sender stated, the close of
+business, and the end of its value date. An *extension* keeps the market open after the regular
+close, and can so save a row. A *verb without* ``at`` is a scenario's action that has no planned
+time, and follows the one before it. ``table`` passes each row through ``Deadlines.judge``.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +42,11 @@ class Deadlines(NamedTuple):
     """Whether the plan goes on after that end, as in a run that was saved half-way."""
     first_fault_us: int | None = None
     foresees_us: int = 0
-    """The end of an idle run's last day. A row that is due by then has failed already if its
-    parties have given it up, because no further attempt is planned."""
+    """The end of the last day, if the run is idle (nothing more would happen in it). A row that is
+    due by then has failed already if its parties have given it up, because no further attempt is
+    planned."""
     starts_us: Mapping[int | None, int] = {}
-    """By position in the plan: when the delay of a verb without ``at`` begins to count."""
+    """The time from which the delay of a verb without ``at`` counts, by position in the plan."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -111,6 +118,7 @@ class Deadlines(NamedTuple):
         return is_over and was_due and attempt.code.startswith("E_")
 
     def _due(self, row: Movement) -> Due:
+        """The row's ``Due``, completed with its earliest limit and the kind of that limit."""
         clock, due = self.clock, row.due
         day, limits_us = due.date, [self._real_end_us(due)]
         if (agreed_us := due.agreed_us) is not None and clock.timed:

@@ -1,4 +1,11 @@
-"""The rows of the table of settlements. Amounts are minor units, times microseconds of the run."""
+"""The rows of the table of settlements. Amounts are minor units, times microseconds of the run.
+
+A ``Movement`` groups the rows that share one side: a coupon is one movement, with a row for each
+holder's account. Most methods therefore take the ``account`` that selects a row.
+
+The *plan* is the list of transactions (*steps*) that the scenario sends. A *verb* is an action of
+several steps, such as ``issue``. A *void* row was never meant to settle, and so is no failure.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +30,7 @@ from nodes.ledger.values.records import LIMITS
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""
 _OF_WHOLE_SERIES: Final = (E_CAP, *(limit.code for limit in LIMITS.values() if limit.is_joint))
+"""The codes of refusals at a limit on a whole series, and not on one holder."""
 
 
 class Leg(NamedTuple):
@@ -46,14 +54,14 @@ class Goods(msgspec.Struct, frozen=True, gc=False):
 
 
 class Payout(msgspec.Struct, frozen=True, gc=False):
-    """Where the gross cash of a coupon or redemption goes, for each holder's account."""
+    """The destinations of the gross cash of a coupon or redemption, by holder's account."""
 
     tax_account: str = ""
     taxes: Mapping[str, int] = _EMPTY
     cash_accounts: Mapping[str, str] = _EMPTY
     """The holders' accounts that are paid into another account."""
     retained: Mapping[str, int] = _EMPTY
-    """For those accounts: the frozen or reserved cash that they receive themselves."""
+    """The frozen or reserved cash that the accounts in ``cash_accounts`` receive themselves."""
 
 
 class Overtime(NamedTuple):
@@ -71,9 +79,9 @@ class Due(msgspec.Struct, frozen=True, gc=False):
     at_us: int | None = None
     """The stated deadline. In the table it is the earliest of all limits; None if none is known."""
     requested_us: int | None = None
-    """For a payment: when it was requested. It is due by the end of that day."""
+    """The time at which a payment was requested. It is due by the end of that day."""
     agreed_us: int | None = None
-    """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
+    """The time at which a trade without a settlement date was to be agreed. It is due that day."""
     overtime: Overtime | None = None
     """Set in the table if the movement is due at a close, and has not ended by then."""
     is_moved: bool = False
@@ -94,21 +102,21 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     attempt: RequestRow | None = None
     """The step that a limit on issuance refused, or else the first that failed to pay it."""
     agreement_refusal: str = ""
-    """For a trade that was never agreed: the code with which the ledger refused the agreement."""
+    """The code with which the ledger refused the agreement of a trade that was never agreed."""
     step_start_us: int = 0
-    """For a verb without ``at``: the start of the wait of ``step``."""
+    """The start of the wait of ``step``, if its verb has no planned time (``at``)."""
     source: str = ""
-    """For the sale of an ``issue``, which may have no ``origin``: the verb's place in the plan."""
+    """The place of an ``issue`` verb in the plan. Its sale may have no ``origin``."""
     order: RequestRow | None = None
-    """For the sale of an ``issue``: the buyer's SUBSCRIBE, if the verb has one."""
+    """The buyer's SUBSCRIBE in an ``issue`` verb, if the verb has one."""
 
     @property
     def start_us(self) -> int | None:
-        """The time from which a delay counts. The sequence of a list of verbs is no delay."""
+        """The time from which a delay counts. A verb's normal wait for its turn is no delay."""
         return None if self.at_us is None else max(self.at_us, self.step_start_us)
 
     def settling_request(self, steps: Sequence[RequestRow]) -> RequestRow | None:
-        """The one among the plan's ``steps`` that was to settle it, or else its origin."""
+        """The step that was to settle the movement, or else the request that states it."""
         return self.origin if self.step is None else steps[self.step]
 
 
@@ -117,7 +125,7 @@ class Lateness(msgspec.Struct, frozen=True, gc=False):
 
     us: int = 0
     business_us: int = 0
-    """The same without weekends and holidays."""
+    """The part of ``us`` that lies outside weekends and holidays."""
 
 
 class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -157,11 +165,11 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_delayed: bool = False
     """Whether the rows settled by their deadline, but noticeably later than planned."""
     blocked_by: Mapping[str, AuthorityOrder] = _EMPTY
-    """For each row that an authority kept from settling: its order."""
+    """The authority's order, such as a freeze, that kept each row from settling."""
     comparisons: Mapping[str, Comparison] = _EMPTY
     """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
     cause: Cause | None = None
-    """The move or absence behind the outcome, if the run shows it without a comparison."""
+    """The change of custodian or absent party behind the outcome, if this run alone shows it."""
 
     @property
     def ended_us(self) -> int | None:

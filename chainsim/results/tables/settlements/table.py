@@ -1,4 +1,11 @@
-"""Builds the table of settlements from the chain and the plan."""
+"""Builds the table of settlements: a row for every planned, owed or executed movement of value.
+
+``SettlementLog`` follows a run's chain through the *audit*, the money checks' own bookkeeping. On
+request it adds what only the *plan* (the transactions that the scenario sends) knows, judges each
+row against its deadline, and returns a ``SettlementTable``.
+
+A *move* is an investor's change of custodian. The *baseline* is the same run without faults.
+"""
 
 from __future__ import annotations
 
@@ -97,9 +104,10 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     total_harm: tuple[TotalHarm, ...] = ()
     """The run's harm from any cause, the home currency first; empty until the run is judged."""
     baseline_harm: tuple[TotalHarm, ...] = ()
-    """The same for the run without faults; empty if that is unknown."""
+    """The harm in the run without faults, ordered like ``total_harm``; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    """The most value that waited at once because of the faults, in each asset, the home currency
+    first; empty if that is unknown."""
     curves: tuple[Curve, ...] = ()
     """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
     credit: Sequence[CreditDay] = ()
@@ -186,7 +194,7 @@ class SettlementLog:
         planned_us: Callable[[Digest], int | None],
         tolerance_us: int,
     ) -> None:
-        """A deployment has no ``plan``. ``planned_us`` returns a request's planned time."""
+        """``plan`` is None for real nodes. ``planned_us`` returns a request's planned time."""
         assert suite.audit is not None, "a run has a genesis"
         books, self._checks = suite.audit.books, suite.checks
         self._books: Final = books
@@ -231,6 +239,7 @@ class SettlementLog:
         sales = Sales(steps, books, intentions)
         unplanned = (request for request in requests.rows if request.plan is None)
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
+        # Collect the rows: first those that the ledger has, then those that only the plan has.
         accepted = self._accepted(requests.end_us, deadlines, ended)
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
@@ -249,6 +258,8 @@ class SettlementLog:
             # In a run with a plan, only an attacker sends requests that have no origin.
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
+        # Correct the endings of cancelled and stopped deals, link each row to the steps that were
+        # to settle it, and judge it.
         rows = list(CleanedDeals(requests).explained(rows))
         rows = list(without_limited_trades(rows, steps, self._scenario))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
@@ -288,8 +299,11 @@ class SettlementLog:
         return self.credit.days(min(now_us, end_us - 1), is_over=is_over)
 
     def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
-        """The judge of the rows. What is unpaid stays so until the end of the window. In an idle
-        run, it also counts as unpaid if it is due by the duration; see also ``foresees_us``."""
+        """Build the ``Deadlines`` that judge the rows now.
+
+        An unpaid row's delay counts until the end of the measured time. In an idle run, a row also
+        counts as unpaid if it is due within the scenario's duration; see also ``foresees_us``.
+        """
         books, scenario, now_us = self._books, self._scenario, requests.end_us
         first, has_plan = books.genesis.first_business_day, self._openings is not None
         starts = starts_of(self._openings or (), self.register.opened, first, books.closed)
@@ -317,7 +331,7 @@ class SettlementLog:
             self.tolerance_us,
             scenario.duration,
             is_cut=is_cut(scenario),
-            first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
+            first_fault_us=min((fault.from_us for fault in requests.history.faults), default=None),
             foresees_us=day_end_us,
         )
 

@@ -40,6 +40,7 @@ def starts_of(
 ) -> dict[date, int]:
     """Map each business day to its start: the earlier of its planned and its actual opening."""
     starts, wanted = dict(opened), first
+    # The ledger opens days only in their order, so any other planned opening is ignored.
     for at_us, day in planned:
         if day == wanted:
             starts[day] = min(at_us, starts.get(day, at_us))
@@ -69,7 +70,10 @@ class RealCalendar(NamedTuple):
 
 
 class BusinessClock:
-    """Converts between business dates and times of the run."""
+    """Converts between business dates and times of the run.
+
+    All methods return regular closes, without any extension of the day.
+    """
 
     def __init__(
         self,
@@ -81,9 +85,12 @@ class BusinessClock:
         real_weeks: RealWeeks | None = None,
         extension_us: int = 0,
     ) -> None:
-        """``starts`` has each day's opening time. With ``timed``, the last day lasts ``day_us``.
-        ``real_weeks`` is the scenario's timetable if closed days take time, and ``extension_us``
-        its ``calendar.extension``. All methods return regular closes, without that extension."""
+        """``starts`` has each day's opening time, and ``day_us`` is the length of a day.
+
+        ``timed`` says that the days follow a plan, so that the last one ends after ``day_us``.
+        ``real_weeks`` is the scenario's timetable if weekends and holidays take time.
+        ``extension_us`` is the longest time for which a day may stay open after its close.
+        """
         self.day_us: Final = day_us
         self.timed: Final = timed
         self.hours: Final = hours

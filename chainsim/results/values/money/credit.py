@@ -1,4 +1,8 @@
-"""Intraday credit as the summary stores it. Amounts are minor units."""
+"""The central bank's intraday credit to banks, as the summary stores it. Amounts are minor units.
+
+A bank draws credit during the day and should repay it by the evening. A debt that remains is
+*overnight*.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +24,9 @@ class CreditDay(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     party: str
     currency: str
     line: int
-    """The most that the bank had drawn, including any debt from the day before."""
+    """The largest amount that the bank had drawn, including any debt from the day before."""
     peak_use: int
-    """The most that it used beyond its own cash."""
+    """The largest amount that the bank used beyond its own cash."""
     overnight: int | None
     """The debt at midnight, or at the end of the run; None until then."""
     shortfall: int = 0
@@ -45,7 +49,7 @@ class Credit(msgspec.Struct, frozen=True, kw_only=True):
     is_open: bool
     """Whether the last day has not ended, so that more may stay overnight."""
     banks: tuple[CreditDay, ...]
-    """The largest overnight debts, and then the largest uses."""
+    """The banks' days, those with the largest overnight debts first, and then by use."""
     lacked_cash: bool = False
     """Whether any debt stayed overnight because its bank had no cash for it."""
     had_cash: bool = False

@@ -1,4 +1,8 @@
-"""How a movement of value ended, and the ``reason`` that tables and JSON give for it."""
+"""The ending of a payment, trade or other movement of value, and its ``reason`` in outputs.
+
+A movement either settles, ends in a ``Failure``, or has an ``Excuse``. An excused movement, such as
+a losing bid, was never meant to settle. It is called *void*, and counts as no failure.
+"""
 
 from __future__ import annotations
 

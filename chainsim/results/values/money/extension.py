@@ -1,7 +1,11 @@
 """The extension of the business day that a run used or would have needed.
 
-Lengths are microseconds on the market's clock, like ``calendar.extension``, even if days are
-compressed. ``overtime`` derives the value from the table of settlements.
+After an outage, the operator can keep the market open past its close, so that outstanding
+settlements (*rows* of the table of settlements) keep their value date. The module ``overtime``
+computes an ``Extension`` from that table.
+
+Lengths are microseconds on the market's clock, like ``calendar.extension``, even if the simulation
+compresses a day into less than 24 hours.
 """
 
 from __future__ import annotations
@@ -35,7 +39,7 @@ class Extension(msgspec.Struct, frozen=True, kw_only=True):
     outstanding: int
     """The number of those rows, on all days."""
     settled: int
-    """The number of them that an extension can save: they settled later on the same day."""
+    """The number of outstanding rows that settled later on the same day, and so can be saved."""
     settled_within_us: int
     """The shortest extension that saves the ``settled`` rows."""
     needed_us: int | None

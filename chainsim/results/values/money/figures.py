@@ -1,8 +1,9 @@
-"""Reads the figures of money, for expectations, rankings, tables and charts alike.
+"""Reads figures of money, such as ``value_failed``, from the summary of a run's settlements.
 
-``scenarios.tables.metrics`` declares them. Each has a value in the home currency, and one in every
-asset that has no rate to it. All come from the summary of settlements, which screened runs have
-too.
+Expectations, rankings, tables and charts all use this, and ``scenarios.tables.metrics`` declares
+the figures. Each has a value in the home currency, and one in every asset that has no exchange rate
+to it. They need only that summary, so they also exist for the quick runs with which a stress test
+screens its candidates.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ def _held_up(money: Settlements, asset: str) -> _Value:
 def _harm(money: Settlements, asset: str, only_urgent: bool) -> TotalHarm | None:
     harm = money.harm(asset)
     if harm and only_urgent:
-        # Without urgent payments the figure is unknown, so that a bound on it can't pass idly.
+        # Without urgent payments the figure is unknown, so that a limit on it can't pass untested.
         return harm.urgent or None
     return harm
 

@@ -1,4 +1,9 @@
-"""The ``settlement`` part of a run's summary: auctions, queues and the delays of a log."""
+"""The ``settlement`` part of a run's summary: auctions, queues and the delays of a payment log.
+
+A scenario can replay a central bank's real records. For an auction, the ledger's figures are then
+compared with the *published* ones. For a log of payments, each row's settlement is compared with
+the time in the log. A field that is rarely needed is ``UNSET`` otherwise, which omits it from JSON.
+"""
 
 from __future__ import annotations
 
@@ -103,8 +108,8 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
         if self.close_delay_us:
             yield f"the close of {subject} was {long_duration(self.close_delay_us)} late"
         for accepted in (False, True):
-            if bids := [it for it in self.late_bids or () if it.accepted is accepted]:
-                bidders = names(dict.fromkeys(it.bidder for it in bids))
+            if bids := [bid for bid in self.late_bids or () if bid.accepted is accepted]:
+                bidders = names(dict.fromkeys(bid.bidder for bid in bids))
                 what = "reached the ledger too late to count in" if accepted else "missed"
                 yield f"{plural(len(bids), 'bid')} of {bidders} {what} {subject}"
 
@@ -135,15 +140,17 @@ def auction_overview(auctions: Sequence[Auction]) -> list[list[str]]:
     millions, and all columns after the third are numbers."""
     if len(auctions) <= MAX_DETAILED_AUCTIONS:
         return []
-    totals = dict.fromkeys(name for it in auctions for name in it.totals if name != "target")
+    totals = dict.fromkeys(
+        name for auction in auctions for name in auction.totals if name != "target"
+    )
     rows = (
         [
-            it.series,
-            it.standing,
-            it.currency,
-            *(grouped(it.totals.get(name, "")) for name in totals),
+            auction.series,
+            auction.standing,
+            auction.currency,
+            *(grouped(auction.totals.get(name, "")) for name in totals),
         ]
-        for it in auctions
+        for auction in auctions
     )
     return [["series", "state", "millions of", *totals], *rows]
 

@@ -1,4 +1,10 @@
-"""Summaries of obligations and other settlements. Amounts are minor units, times microseconds."""
+"""The kinds and outcomes of settlements, and their totals as a run's summary stores them.
+
+A *row* of the table of settlements is one movement of value between two accounts. An *obligation*
+is a row that a party owes, such as a coupon, and not one that it merely requests, such as a
+transfer. A row's *business* is the deal that it belongs to, such as one offer. The *baseline* is
+the same run without faults. Amounts are minor units, and times microseconds.
+"""
 
 from __future__ import annotations
 
@@ -333,4 +339,5 @@ def net_of(amount: int | None, tax: int) -> int | None:
 
 def business_minutes(us: int, day_us: int) -> int:
     """A duration in minutes of business time, rounded to the nearest; any delay is at least one."""
+    # Adding half the divisor makes the floor division round to the nearest.
     return max(int(us > 0), (2 * us * MINUTES_PER_DAY + day_us) // (2 * day_us))

@@ -1,8 +1,9 @@
 """The orders of authorities that stop settlements, and the value that escaped them.
 
-Seizures, bars, pauses, and changes of licences, claims, keys and limits count like freezes. A
-payment escapes an order also if its payer has made a ``move`` first. What is only moved to another
-custodian is not counted, and the run says so.
+An order is a freeze, seizure, bar or pause, or a change of a licence, claim, key or limit. A
+payment *escapes* an order if it settles, although the order stops it in the same run without
+faults. That includes a payer who first changed custodian (the action ``move``). Holdings that only
+moved to another custodian are not counted, and the run says so.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
     """A key of ``RESTRAINTS`` in ``nodes.ledger.transactions``."""
     authority: str
     reference: str = ""
-    """Empty if the order has none, or if this value stands for several orders. That of a
-    restriction or a halt is its series."""
+    """The order's own reference or, for a restriction or a halt, its series. Empty if the order has
+    none, or if this value stands for several orders."""
 
     @property
     def family(self) -> AuthorityOrder:

@@ -1,4 +1,10 @@
-"""Groups of settlements that went wrong in the same way and for the same reason."""
+"""Groups of settlements that went wrong in the same way and for the same reason.
+
+The summary stores each group as a ``Setback``, from which its sentences on failed and late money
+are written. A *row* is one settlement, and a *step* is a planned transaction. To *compare* a run is
+to repeat it without faults, which shows whether a setback is due to the faults or happens
+``anyway``.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +63,8 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
     """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None
-    """The root cause, if a comparison shows it or, in a story, an outage covers ``window_us``."""
+    """The root cause, if a comparison shows it. The run's story also sets it if an outage covers
+    ``window_us``."""
     window_us: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
     """For uncompared rows that came too late: from the first planned time to the last deadline."""
     asset: str
@@ -91,7 +98,7 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
         """The coupons and redemptions that stayed unpaid because their issuer lacked the cash."""
         if self.order or self.result != "unpaid" or self.code not in (E_FUNDS, E_FREE_BAL):
             return ()
-        return tuple(each for each in self.business if each.kind in ("coupon", "redemption"))
+        return tuple(deals for deals in self.business if deals.kind in ("coupon", "redemption"))
 
     @property
     def is_rightly_blocked(self) -> bool:

@@ -1,4 +1,11 @@
-"""The totals of the table of settlements, as the summary stores them. Amounts are minor units."""
+"""The totals of the table of settlements, as the summary stores them. Amounts are minor units.
+
+A *row* of that table is one movement of value. A run can be *compared* with its *baseline*, the
+same run without faults; what also goes wrong there happens ``anyway``. A *hold-up* is value that
+waits because of the faults. An *order* is an authority's ruling, such as a freeze, and value
+*escapes* it if the faults let that value settle. The *home currency* is the one to which amounts
+are converted for adding up. A field that is ``UNSET`` is left out of the JSON.
+"""
 
 from __future__ import annotations
 
@@ -350,7 +357,9 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
 
     def impact(self, asset: str) -> Impact:
         """What the faults cost in one asset; nothing if ``impacts`` lacks it."""
-        return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
+        return next(
+            (impact for impact in self.impacts if impact.asset == asset), Impact(asset=asset)
+        )
 
     def hold_up(self, asset: str = "") -> HoldUp | None:
         """The largest hold-up in one asset, by default the home currency; None if unknown."""
@@ -404,7 +413,10 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def has_harm_by_faults(self) -> bool:
         """Whether anything failed or was late, other than what also does without the faults."""
-        return any((it.failed, it.late) != (it.failed_anyway, it.late_anyway) for it in self.totals)
+        return any(
+            (line.failed, line.late) != (line.failed_anyway, line.late_anyway)
+            for line in self.totals
+        )
 
 
 def of_obligations(owed: Obligations) -> Settlements:
@@ -413,9 +425,9 @@ def of_obligations(owed: Obligations) -> Settlements:
     unlisted = dict(owed.counts)
 
     def add(currency: str, outcome: Outcome, part: Sum) -> None:
-        own = sums.setdefault(currency, {})
+        columns = sums.setdefault(currency, {})
         for column in ("due", COLUMN_OF[outcome]):
-            own[column] = own.get(column, Sum()) + part
+            columns[column] = columns.get(column, Sum()) + part
 
     for total in owed.totals:
         unlisted[total.outcome] = unlisted.get(total.outcome, 0) - total.count

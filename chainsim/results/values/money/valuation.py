@@ -1,7 +1,8 @@
-"""Converts amounts to the home currency, at the exchange rates that a scenario states.
+"""Converts amounts to the chain's main (*home*) currency, at the rates that a scenario states.
 
-A trade of two converted currencies counts once. Assets without a rate get figures of their own, so
-an expectation on ``mean_delay`` covers only what can be converted.
+Totals such as the value that failed need this to add up several currencies. A trade of two
+converted currencies counts once. Assets without a rate get totals of their own, so an expectation
+on ``mean_delay`` covers only what can be converted.
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ class Valuation:
     """One set of rates for a whole run, so that no fault can change what an amount is worth."""
 
     def __init__(self, scenario: Scenario, genesis: Genesis, currency: str = "") -> None:
-        """A ``currency`` takes the place of the home currency, and nothing is converted to it."""
+        """If ``currency`` is given, it replaces the home currency, and no amount is converted."""
         self.home: Final = currency or genesis.currency
         self.currencies: Final = genesis.currencies
         self._decimals: Final = tokens_of(genesis)
         self.per_usd_e4: Final = {} if currency else stated_rates(scenario.workload, genesis)
-        """The units of each convertible currency for a US dollar, in 10^-4."""
+        """The units of each convertible currency that a US dollar buys, times 10,000."""
 
     def unit_of(self, asset: str) -> str:
         """The asset in which amounts of ``asset`` count: the home currency, or else itself."""
@@ -49,5 +50,6 @@ class Valuation:
         )
 
     def _per_usd(self, currency: str) -> int:
+        """The minor units of a currency that a US dollar buys, times 10,000."""
         scale: int = 10 ** places_of(currency, self._decimals)
         return self.per_usd_e4[currency] * scale

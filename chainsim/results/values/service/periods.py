@@ -1,4 +1,10 @@
-"""The service periods of a run as plain values, and the figures that follow from them."""
+"""The service periods of a run as plain values, and the figures that follow from them.
+
+A run's time is divided into *periods*, in each of which the network has one state, such as serving
+or without a quorum. An *outage* is an unbroken series of periods without service. An *absence* is a
+time in which only one client had no service, for example because its *entry nodes*, through which
+it sends, had failed. Uptime and the summary's sentences on outages come from these values.
+"""
 
 from __future__ import annotations
 
@@ -54,13 +60,14 @@ HALTED_STATES: Final[tuple[State, ...]] = ("no-leader", "no-quorum")
 """The states in which the validators can decide no block, however long they try."""
 OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", *HALTED_STATES)
 DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
+"""The reasons for a stall that alone rule out service, like the loss of the quorum."""
 UP_STATES: Final[tuple[State, ...]] = ("serving", "saturated")
 LONG_OUTAGE_US: Final = 10_000_000
 """Downtime of this length is a concern, in one outage or in several."""
 MAX_CAUSES: Final = 3
 """The number of causes that the explanation of an outage names."""
 BRIEF_US: Final = 1_000_000
-"""A shorter cause is named only if it takes up a tenth of the time."""
+"""A cause that lasts less than this is named only if it takes up a tenth of the time."""
 
 
 class Period(msgspec.Struct, frozen=True):
@@ -121,9 +128,11 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def origin(self) -> Period:
-        """The period that best explains the outage: the longest one of the worst state. A stall
-        whose reason alone rules out service ranks like a loss of the quorum. A doubled time-out is
-        only a consequence."""
+        """The period that best explains the outage: the longest one of the worst state.
+
+        A stall with a ``DECISIVE`` reason ranks like a loss of the quorum. A wait for a doubled
+        time-out ranks last, because it is only a consequence.
+        """
 
         def rank(period: Period) -> tuple[bool, int, int]:
             state = "no-quorum" if period.reason.kind in DECISIVE else period.state
@@ -176,19 +185,22 @@ class Outage(msgspec.Struct, frozen=True):
         is included if it is at most 90 % of the outage."""
         state = self.origin.state
         times_us = Counter[str]()
-        before = [it for it in self.periods if not it.reason.timeout_us] or self.periods
-        for period in before:
+        causal = [period for period in self.periods if not period.reason.timeout_us] or self.periods
+        for period in causal:
             times_us[period.cause] += period.length_us * (period.state == state)
         length_us = times_us.total()
         main = {cause for cause, us in times_us.items() if us >= BRIEF_US or 10 * us >= length_us}
-        periods = (it for it in self.periods if it.state == state and it.cause in main)
-        phases = [next(same) for _, same in groupby(periods, lambda it: it.cause)] or [self.origin]
+        periods = (
+            period for period in self.periods if period.state == state and period.cause in main
+        )
+        same_causes = groupby(periods, lambda period: period.cause)
+        phases = [next(same) for _, same in same_causes] or [self.origin]
         if len(phases) > MAX_CAUSES:
             first, *later = phases
-            longest = max(later, key=lambda it: times_us[it.cause])
+            longest = max(later, key=lambda phase: times_us[phase.cause])
             causes = f"{first.clause}, then {len(later):,} more phases, above all {longest.clause}"
         else:
-            causes = ", then ".join(it.clause for it in phases)
+            causes = ", then ".join(phase.clause for phase in phases)
         words = LABELS[state] + (f": {causes}" if causes else "")
         if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
             return words
@@ -225,7 +237,9 @@ class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
 def spans_of(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
     """The times of the absences of these kinds, or else of all."""
     return Spans.merged(
-        (it.from_us, it.until_us) for it in absences if it.kind in kinds or not kinds
+        (absence.from_us, absence.until_us)
+        for absence in absences
+        if absence.kind in kinds or not kinds
     )
 
 
@@ -325,8 +339,11 @@ class Service(msgspec.Struct, frozen=True):
         return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
 
     def window_us(self, *states: State) -> int:
-        """The time of which the share of ``states`` is taken. Time that ``--fault`` added counts
-        only against them, or else a harmless late fault would raise the uptime."""
+        """The total time against which the share of ``states`` is computed.
+
+        If ``--fault`` lengthened the run, the added time counts only where it lowers that share.
+        Otherwise a harmless late fault would raise the uptime.
+        """
         return self.counted_us(0, self.length_us) - self._added_us(*states)
 
     def share_ppm(self, *states: State) -> int:
@@ -346,7 +363,9 @@ class Service(msgspec.Struct, frozen=True):
 
     def spans(self, *states: State) -> Spans:
         """The intervals in which the service was in any of these states."""
-        return Spans((it.from_us, it.until_us) for it in self.periods if it.state in states)
+        return Spans(
+            (period.from_us, period.until_us) for period in self.periods if period.state in states
+        )
 
     def lost_alone(self, absences: Iterable[Absence]) -> Spans:
         """The times of a party's ``absences`` in which the network served the others."""
@@ -355,25 +374,25 @@ class Service(msgspec.Struct, frozen=True):
     def outages(self) -> list[Outage]:
         runs = groupby(self.periods, key=lambda period: period.state in OUTAGE_STATES)
         parts = (tuple(periods) for is_outage, periods in runs if is_outage)
-        found = [Outage(periods, periods[-1].until_us) for periods in parts]
-        if found and found[-1].until_us == self.length_us:
+        outages = [Outage(periods, periods[-1].until_us) for periods in parts]
+        if outages and outages[-1].until_us == self.length_us:
             until_us = self.resumed_us or self.length_us
-            found[-1] = Outage(found[-1].periods, until_us, self.resumed_us is not None)
-        return found
+            outages[-1] = Outage(outages[-1].periods, until_us, self.resumed_us is not None)
+        return outages
 
     def longest_outage(self) -> Outage | None:
         return max(self.outages(), key=lambda outage: outage.length_us, default=None)
 
     def worst_outage(self, at_least_us: int) -> Outage | None:
-        """Of the outages of at least this length, the one that took most of the opening hours."""
+        """The outage that took most of the opening hours, among those of at least this length."""
         return max(
-            (it for it in self.outages() if it.length_us >= at_least_us),
-            key=lambda it: (self.counted_us(it.from_us, it.until_us), it.length_us),
+            (outage for outage in self.outages() if outage.length_us >= at_least_us),
+            key=lambda outage: (self.counted_us(outage.from_us, outage.until_us), outage.length_us),
             default=None,
         )
 
     def rank_of(self, worst: Outage) -> str:
-        """A clause that keeps the worst outage from passing for the only one; empty if it is."""
+        """A clause such as ``, the longest of 3 outages``; empty if there is only one outage."""
         count = len(self.outages())
         if count == 1:
             return ""
@@ -388,16 +407,16 @@ class Service(msgspec.Struct, frozen=True):
 
     def worst_states(self, cells: int, length_us: int) -> list[State | None]:
         """The worst state in each of ``cells`` equal parts of ``length_us``; None past the end."""
-        ranks: dict[State | None, int] = {None: -1} | {it: k for k, it in enumerate(LABELS)}
-        found: list[State | None] = [None] * cells
+        ranks: dict[State | None, int] = {None: -1} | {state: k for k, state in enumerate(LABELS)}
+        worst: list[State | None] = [None] * cells
         for period in self.periods:
             last = min(cells - 1, (period.until_us - 1) * cells // length_us)
             for cell in range(period.from_us * cells // length_us, last + 1):
-                found[cell] = max(found[cell], period.state, key=ranks.__getitem__)
-        return found
+                worst[cell] = max(worst[cell], period.state, key=ranks.__getitem__)
+        return worst
 
     def strip(self, cells: int) -> Iterator[str]:
-        """The state of each cell of a strip: the worst, or "closed" outside the opening hours."""
+        """Yield the worst state of each cell of a timeline, or "closed" outside opening hours."""
         for cell, state in enumerate(self.worst_states(cells, self.length_us)):
             from_us, until_us = (self.length_us * edge // cells for edge in (cell, cell + 1))
             is_closed = from_us < until_us and not self.counted_us(from_us, until_us)

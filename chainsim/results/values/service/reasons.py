@@ -1,4 +1,8 @@
-"""The reason for a service period as a value, and its wording."""
+"""The reason why the network was down or slow in some period, as a value and in words.
+
+``Reason("term-lost", nodes=("v1",))`` reads "v1 lost its term". Outputs decide by the fields and
+never parse the text, except for runs of old releases, which stored only the text.
+"""
 
 from __future__ import annotations
 
@@ -80,7 +84,7 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     cut_by: tuple[int, ...] = ()
     """The indexes of the faults that rule out service by stopping messages, sent or not."""
     ended_by: Trigger | None = None
-    """The repair, restart or move that removed what ruled out service, if one did."""
+    """The repair, restart or switch to a standby site that made service possible again, if any."""
     timeout_us: int = 0
     """If validators could serve again, but waited for a time-out that had doubled: its length."""
     cap: str = ""

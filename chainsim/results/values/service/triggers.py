@@ -1,4 +1,7 @@
-"""Names the event that begins or ends a period without service."""
+"""Names the event, such as a fault or its repair, that begins or ends a period without service.
+
+The event is found by following the *records* of a run's trace in their order.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +23,11 @@ class Trigger(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def trigger_of(record: Record, last: Trigger | None) -> Trigger | None:
-    """The event to which a record is due, given that of the record before. The records of its
-    effects follow an event at the same instant. An answer or an election is no such event."""
+    """The event that caused a trace record; None if no such event did.
+
+    ``last`` is the result for the record before. The records of an event's effects follow it at the
+    same instant, and so inherit it. A reply or an election is no such event.
+    """
     at_us = record.at_us
     if isinstance(record, FaultChanged):
         return Trigger(at_us, "fault" if record.active else "repair", fault=record.index)

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 AFTER_EFFECTS: Final = (Inability.ALONE, Inability.MUTED, Inability.DISPUTING, Inability.HALTED)
 """The states in which a running validator stays when the fault that led to them is over."""
 MIN_EFFECT_US: Final = 1_000_000
-"""In every change of the leader, the first validator to ask is alone for less than this time."""
+"""Minimum length of an after-effect. In every normal change of the leader, the first validator to
+ask for it is alone for a shorter time."""
 
 
 class ValidatorSet(msgspec.Struct, frozen=True):
@@ -66,24 +67,35 @@ class Voters(msgspec.Struct, frozen=True):
 
     def absent_at(self, at_us: int) -> dict[NodeId, Exclusion]:
         """The state of each member that takes no part at a time, in proposer order."""
-        absent = {each.node: each for each in self.absences if each.covers(at_us)}
+        absent = {absence.node: absence for absence in self.absences if absence.covers(at_us)}
         return {node: absent[node] for node in self.set_at(at_us).members if node in absent}
 
     def after_effects(self, nodes: Collection[NodeId], from_us: int) -> list[Exclusion]:
-        """The lasting periods of ``AFTER_EFFECTS`` that ``nodes`` fell into from a time on."""
-        own = [it for it in self.absences if it.node in nodes and it.why in AFTER_EFFECTS]
+        """The periods in ``AFTER_EFFECTS`` that ``nodes`` entered from ``from_us``, unless
+        brief."""
+        effects = [
+            absence
+            for absence in self.absences
+            if absence.node in nodes and absence.why in AFTER_EFFECTS
+        ]
         # A state that a crash merely interrupts is no effect of the crash.
-        already = {it.node for it in own if it.covers(from_us - 1)}
-        later = (it for it in own if it.from_us >= from_us and it.node not in already)
-        return [it for it in later if it.covers(it.from_us + MIN_EFFECT_US)]
+        already = {effect.node for effect in effects if effect.covers(from_us - 1)}
+        later = (
+            effect for effect in effects if effect.from_us >= from_us and effect.node not in already
+        )
+        return [effect for effect in later if effect.covers(effect.from_us + MIN_EFFECT_US)]
 
     def set_at(self, at_us: int) -> ValidatorSet:
-        return next(each for each in reversed(self.sets) if each.from_us <= at_us)
+        return next(validators for validators in reversed(self.sets) if validators.from_us <= at_us)
 
     def out_at(self, at_us: int) -> dict[NodeId, Inability]:
         """The members that can't vote at a time, not even under a new leader."""
         absent = self.absent_at(at_us)
-        return {node: each.why for node, each in absent.items() if each.why is not Inability.ALONE}
+        return {
+            node: absence.why
+            for node, absence in absent.items()
+            if absence.why is not Inability.ALONE
+        }
 
     def spare_at(self, at_us: int) -> int:
         """The number of voters beyond a quorum; negative without a quorum."""

@@ -1,7 +1,8 @@
 """Finds when the scenario planned to meet each obligation, and whether an attempt failed.
 
-An obligation's ``planned_us`` is the planned time of the transaction that paid it, or of an earlier
-attempt that lacked funds or was never executed.
+A *step* is a transaction that the scenario plans. An obligation's planned time is that of the step
+that paid it, or of an earlier attempt that lacked funds or was never executed. The table of
+settlements measures delays from that time.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ PAYING: Final = tx.types_with("meets obligations")
 QUEUEING: Final = tx.types_with("queues")
 
 Subject = tuple[str, ...]
+"""The identity of an obligation, such as ("coupon", series, number) or ("trade", id)."""
 
 
 class Attempts:
@@ -38,7 +40,9 @@ class Attempts:
         self._paid: Final[dict[Digest, RequestRow]] = {}
         """For each successful step: itself, or an earlier attempt that it made up for."""
         self._unmet: Final[dict[Subject, RequestRow]] = {}
+        """The first attempt at each obligation that lacked funds or was never executed."""
         self._failed: Final[dict[Subject, RequestRow]] = {}
+        """The first failed attempt at each obligation, or one that a cap on issuance refused."""
         for step in steps:
             if step.succeeded and (step.type in PAYING or step.type in QUEUEING):
                 first = self._unmet.pop(_paid_by(step), step) if self._unmet else step

@@ -1,11 +1,13 @@
-"""Finds the order of an authority that keeps a row from settling.
+"""Finds the order of an authority, such as a freeze, that keeps a settlement from happening.
 
 A receipt's code doesn't suffice: a barred party is refused like an unknown one, seized cash is
-simply missing, and a queued payment waits without any refusal. So the audit's books are consulted
-at the moment when a row is refused or ends, and at the end for a row that still waits.
+simply missing, and a queued payment waits without any refusal. So ``Books``, the money checks' copy
+of the ledger's state, is consulted at the moment when a row of the table of settlements is refused
+or ends, and at the end for a row that still waits.
 
-After a ``move``, the plan names an investor's new account. An order that keeps the holdings from
-reaching that account, or the account from being opened, stops that business too.
+After a *move*, an investor's change of custodian, the scenario names the investor's new account. An
+order that keeps the holdings from reaching that account, or the account from being opened, stops
+that business too.
 """
 
 from __future__ import annotations
@@ -47,7 +49,7 @@ class Blocking:
         self._refused: Final[dict[Digest | str, AuthorityOrder]] = {}
         """The order behind the refusal of a request, or of a step of the trade with this id."""
         self._lockouts: Final[dict[str, AuthorityOrder]] = {}
-        """The parties of genesis whose original key, which their client has, is replaced."""
+        """The order that replaced a party's key of genesis, with which its client still signs."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
         self._minting_bans: Final[dict[tuple[str, str], AuthorityOrder]] = {}
@@ -63,9 +65,10 @@ class Blocking:
         self.planned_accounts: Final[dict[str, Account]] = {}
         """The accounts that moves are to open."""
         self._former: Final = defaultdict[str, set[str]](set)
-        """For each of those, the accounts whose holdings are to reach it."""
+        """New account of a move -> the former accounts whose holdings are to reach it."""
         self._former_freezes: Final = defaultdict[str, dict[int, AuthorityOrder | None]](dict)
-        """For each of those, a freeze on the former accounts, by the time since which it holds."""
+        """New account of a move -> time -> a freeze on its former accounts from then on, or
+        None."""
 
     def follow_moves(self, plan: Iterable[Submission]) -> None:
         """Note the moves of a plan, before the first receipt."""
@@ -210,8 +213,11 @@ class Blocking:
         return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
 
     def _withholding(self, row: Movement, at_us: int) -> AuthorityOrder | None:
-        """The freeze on a giver's former accounts when a row was given up. No receipt shows it,
-        since business on an account that a frozen customer did not get is never sent."""
+        """The freeze that lay on a giver's former accounts when a row was given up at ``at_us``.
+
+        No receipt shows it: a frozen customer gets no new account, and business on that account is
+        never sent.
+        """
         for leg in (leg for account in row.amounts for leg in row.legs(account)):
             freezes = self._former_freezes.get(leg.source, {})
             earlier = [order for since_us, order in freezes.items() if since_us <= at_us]
@@ -265,6 +271,7 @@ class Blocking:
                     yield AuthorityOrder("FREEZE", *freeze)
 
     def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
+        """Yield the freezes and seizures that keep a leg's source from paying."""
         yield from self._full_freezes(leg.source)
         # Other orders are the obstacle only if what they keep back would have covered the leg.
         lacking = leg.amount - self._books.balances.get((leg.source, leg.asset, "free"), 0)
@@ -284,7 +291,8 @@ class Blocking:
                 yield seized, self._latest["FORCED_TRANSFER", id_]
 
     def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
-        """Yields None for a state that no order of this chain has brought about."""
+        """Yield the bars, lost licences, pause and halt that stop a leg. None stands for such a
+        state that no order of this chain has brought about."""
         books = self._books
         for account in filter(None, map(self._account, (leg.source, leg.target))):
             if account.owner in books.barred:

@@ -1,4 +1,7 @@
-"""The rows of trades, payments and auctions."""
+"""Builds the rows of the table of settlements for trades, payments and auctions.
+
+The rows have no outcome yet. ``Books`` is the money checks' copy of the ledger's state.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,11 @@ _NO_GOODS: Final = Goods()
 
 
 def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
-    """The obligation of a trade that is accepted or matched. Its deadline is on
-    ``Books.clock_us``. ``agreed_us`` is None if an earlier chain recorded the agreement."""
+    """The obligation of a trade that is accepted or matched.
+
+    Its deadline is on ``Books.clock_us``, which stands still while the ledger is paused.
+    ``agreed_us`` is None if an earlier chain recorded the agreement.
+    """
     security, cash = books.securities.get(deal.series), deal.payment
     _, agreed_on = books.matched.get(deal.id, (0, deal.accepted_on))
     unit = unit_of(security.terms) if security else deal.series

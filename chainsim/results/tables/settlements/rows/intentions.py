@@ -1,7 +1,10 @@
-"""Tells a failure from a step that the scenario never meant to settle.
+"""Tells a failure from a planned transaction (a *step*) that was never meant to settle.
 
-Only the plan says which rows are void; nothing in ``[expect]`` does. An ``expect_code`` hides no
-harm: a row that settles only without the faults has failed.
+The row of such a step in the table of settlements is *void*, and counts as no failure. Examples are
+a step with an ``expect_code``, a deliberate repeat, and a step that the run never reached.
+
+Only the plan says which rows are void; nothing in the scenario's ``[expect]`` table does. An
+``expect_code`` hides no harm: a row that settles only without the faults has failed.
 """
 
 from __future__ import annotations
@@ -41,17 +44,14 @@ def _reference(step: RequestRow) -> Reference | None:
 
 
 class Intentions:
-    """The steps that are planned to be refused, and those that were never due.
-
-    Only the plan says what a step is meant to do. ``[expect]`` judges a run, and changes no amount.
-    """
+    """Recognises the steps that are planned to be refused, and those that were never due."""
 
     def __init__(self, requests: Requests, scenario: Scenario) -> None:
         self._requests: Final = requests
         self._markets: Final = {
             n for n, workload in enumerate(scenario.workload) if isinstance(workload, Market)
         }
-        """The workloads that send near misses in order to have them refused."""
+        """The positions of the workloads that send slightly invalid transactions on purpose."""
 
     def expected_refusal(self, step: RequestRow) -> str:
         """The code with which a step that has not succeeded is meant to be refused; else empty."""
@@ -71,7 +71,7 @@ class Intentions:
         return {_reference(step): step for step in reversed(self._requests.planned)}
 
     def excuse(self, step: RequestRow) -> Ending | None:
-        """Why it is no failure that a step has not succeeded; None if it is one."""
+        """The ending that makes an unsuccessful step void; None if the step is a real failure."""
         if code := self.expected_refusal(step):
             is_repeat = REPEAT in (code, step.code)
             return refusal(REPEAT) if is_repeat else Ending("planned-refusal", code)

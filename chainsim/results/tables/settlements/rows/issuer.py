@@ -1,4 +1,8 @@
-"""An issuer's obligations: coupons and redemptions, both paid and outstanding."""
+"""Builds the rows of the table of settlements for an issuer's coupons and redemptions.
+
+Both paid and outstanding ones get rows. ``Books`` is the money checks' copy of the ledger's state.
+Coupons are numbered from 1, and the number 0 stands for the redemption.
+"""
 
 from __future__ import annotations
 
@@ -119,6 +123,7 @@ def _unrecorded(books: Books, security: Security, dates: CouponDate) -> DueCoupo
 
 
 def _entitlements(books: Books, security: Security, coupon: DueCoupon) -> dict[str, int | None]:
+    """The coupon still owed to each account; None where the amount is not known yet."""
     try:
         return dict(coupon_books.unpaid(books, security, coupon))
     except Unknown:

@@ -1,4 +1,8 @@
-"""The obligations of a fixed-price offer: its allotments or buy-backs, and its refunds."""
+"""Builds the rows of the table of settlements for a fixed-price offer or buy-back.
+
+A ``Share`` is the part of an offer that one order gets. A subscriber reserves cash with its order,
+and a *refund* releases the part that the allotment doesn't use.
+"""
 
 from __future__ import annotations
 
@@ -54,6 +58,8 @@ def of_shares(
             account = share.target if opening.buyback else share.source
             orders[account] += 1
             ending = Ending(share.failure, share.code) if share.failure else None
+            # A movement has one row for each account, so an account's second order goes into a
+            # second group.
             groups[ending, orders[account]].append(share)
         spent = share.cash if share.face and not share.failure else 0
         if not opening.buyback and spent != share.reserved:

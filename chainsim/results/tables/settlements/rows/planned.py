@@ -1,4 +1,9 @@
-"""Gives each planned payment and trade its one row, whether or not it reached the ledger."""
+"""Gives each planned payment and trade its one row, whether or not it reached the ledger.
+
+A payment that an outage swallowed is on no chain, but must still appear as failed in the table of
+settlements. A *step* is a transaction that the scenario plans. A trade takes several: a proposal,
+an acceptance or match, and a settlement or cancellation. An *excused* row is void: no failure.
+"""
 
 from __future__ import annotations
 
@@ -84,7 +89,10 @@ class Trades:
 
 
 def _followed(row: Movement, steps: Sequence[RequestRow]) -> Movement:
-    """A trade that both sides planned to agree is owed, even if a fault kept them from agreeing."""
+    """Complete a trade's row from the ``steps`` after its proposal.
+
+    A trade that both sides planned to agree is owed, even if a fault kept them from agreeing.
+    """
     agreeing = next((step for step in steps if step.type in _AGREEING), None)
     last = next((step for step in steps if step.type != "DVP_ACCEPT"), None)
     if last and last.type in _SETTLING:

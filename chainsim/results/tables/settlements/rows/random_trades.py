@@ -1,7 +1,8 @@
-"""Voids the random trades that limits on holders stop.
+"""Keeps random trades that a limit on a series' holders refused from counting as failures.
 
-The workload ``trades`` draws without regard to the limits, so such a refusal is no failure of the
-market. Later draws count on the proceeds of the refused trade, and may then lack funds.
+The workload ``trades`` draws its trades without regard to such limits, so the refusal is no failure
+of the market, and the trade's row in the table of settlements becomes *void*. Later trades count on
+the proceeds of the refused one. If they lack funds, they become void too.
 """
 
 from __future__ import annotations
@@ -21,7 +22,9 @@ def without_limited_trades(
     rows: Sequence[Movement], steps: Iterable[RequestRow], scenario: Scenario
 ) -> Sequence[Movement]:
     """The rows, in which the random trades that a limit stopped, directly or not, are void."""
-    workloads = {index for index, it in enumerate(scenario.workload) if isinstance(it, Trades)}
+    workloads = {
+        index for index, workload in enumerate(scenario.workload) if isinstance(workload, Trades)
+    }
     if not workloads:
         return rows
     codes: dict[str, str] = {}  # by the trade's id, in the order of the plan
@@ -29,13 +32,13 @@ def without_limited_trades(
         if step.plan and step.plan.workload in workloads and step.code in (*OVER_LIMIT, *UNFUNDED):
             codes.setdefault(getattr(body_of(step.plan), "id", ""), step.code)
     trades = {row.reference: row for row in rows if row.kind == "trade" and row.reference in codes}
-    short: set[str] = set()  # the cash accounts of the sides of void trades
+    short_accounts: set[str] = set()  # the cash accounts of the sides of void trades
     for id_, code in codes.items():
         row = trades.get(id_)
         if row is None:
             continue
         sides = row.sides(next(iter(row.amounts)))
-        if code in OVER_LIMIT or short.intersection(sides):
-            short.update(sides)
+        if code in OVER_LIMIT or short_accounts.intersection(sides):
+            short_accounts.update(sides)
             trades[id_] = row.excused(Ending("beyond-limits", code))
     return [trades.get(row.reference, row) if row.kind == "trade" else row for row in rows]

@@ -1,7 +1,11 @@
-"""Follows the chain and derives every obligation with its ending.
+"""Follows the chain and derives every obligation, as a row of the table of settlements.
 
-Holdings, entitlements and allotments come from the books of the money checks, which follow genesis
-and the chain; receipts tell when each obligation ended.
+An obligation is a coupon, redemption, allotment, agreed trade or queued payment. Its *ending* says
+whether it settled, expired or was cancelled, and when.
+
+Holdings, entitlements and allotments come from ``Books``, the copy of the ledger's state that the
+money checks (the *audit*) keep. Receipts tell when each obligation ended; ``_HANDLERS`` has a
+method for each type of receipt.
 """
 
 from __future__ import annotations
@@ -85,7 +89,8 @@ class Register:
         if request:
             self.blocking.on_receipt(receipt, request, record.at_us)
         handler = self._HANDLERS.get(receipt.type) if receipt.code == "OK" else None
-        moves = receipt.postings or receipt.type == NETTING  # whose net postings may be none
+        # A round of netting settles payments even if they cancel out and leave no postings.
+        moves = receipt.postings or receipt.type == NETTING
         if not handler and (receipt.type in WITHOUT_OBLIGATION or not moves):
             return
         # Not the block's own time: a block may be proposed before an outage and decided after it.
@@ -128,6 +133,7 @@ class Register:
             self._count_cash(row)
 
     def _count_cash(self, row: Movement) -> None:
+        """Add a settled row to the cash that the check ``obligations`` expects of this receipt."""
         cash, currency = self._cash, row.currency
         cash.count += len(row.amounts)
         is_reserved = row.kind == "refund" or (row.kind == "allotment" and row.creditor)

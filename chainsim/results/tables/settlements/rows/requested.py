@@ -1,4 +1,9 @@
-"""The movement of value that a transaction requests, and those that the chain executes at once."""
+"""Builds the rows of the table of settlements for transactions that state their own amounts.
+
+Transfers, seizures, mints and burns settle as they execute, so they never become obligations. The
+same goes for any request that the ledger refuses. A *move*, an investor's change of custodian,
+changes no owner and gets no row.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,11 @@
-"""The rows of auctions and offers that no obligation covers.
+"""Builds the rows of the table of settlements for auctions and offers that allotted too little.
 
-An allotment is owed only once it is made. Until then an auction has one row with its face value,
-and an order in an offer has one with its price. A bid or order that missed its sale keeps a row,
-but only the face value that stays unsold fails.
+An allotment is owed only once it is made, so a sale that an outage prevented would leave no row.
+Until then, an auction therefore has one row with its face value, and an order in a fixed-price
+offer has one with its price. A bid or order that missed its sale keeps a row, but only the face
+value that stays unsold fails. The rest is *void* (or *excused*): it counts as no failure.
+
+A *step* is a transaction of the scenario's plan.
 """
 
 from __future__ import annotations
@@ -65,6 +68,8 @@ class Sales:
             if any(entry.allotted for entry in auction.entries.values())
         }
         operators = [step for step in steps if step.type in _OPERATORS_STEPS]
+        # ``_note`` keeps the first step for each id, so successful steps go first and excused ones
+        # last.
         operators.sort(key=lambda step: (not step.succeeded, bool(intentions.excuse(step))))
         for step in operators:
             names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")  # its bids need rows anyway
@@ -172,29 +177,33 @@ class Sales:
 
     def orders(self, owed: Iterable[Movement]) -> Iterator[Movement]:
         """Yield a row for each planned order in an offer that has none among ``owed``."""
-        shares = Counter(
+        rows_left = Counter(
             (row.reference, account)
             for row in (owed if self._offers else ())
             if row.kind in ("allotment", "buy-back")
             for account in row.amounts
         )
-        allotted = {id_ for id_, _ in shares}
+        allotted = {id_ for id_, _ in rows_left}
         demand = Counter({id_: offer.demand for id_, offer in self._books.offers.items()})
         unfilled, left_out = [], Counter[str]()
+        # First find the orders without a row. They are either still in the running (``demand``), or
+        # left out of their offer for good.
         for step in self._steps:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
             if not isinstance(order, Order):
                 continue
-            if step.plan and step.plan.fallback and self._has_used_fallback(step, order, shares):
+            if step.plan and step.plan.fallback and self._has_used_fallback(step, order, rows_left):
                 order = replace(order, cash_account=step.plan.fallback.named_account)
-            if step.succeeded and shares[order.offer, order.cash_account]:
-                shares[order.offer, order.cash_account] -= 1
+            if step.succeeded and rows_left[order.offer, order.cash_account]:
+                rows_left[order.offer, order.cash_account] -= 1
             elif order.amount.asset in self._series:
                 ending = self._ending(step, order, order.offer in allotted)
                 is_left_out = ending is not None or order.offer in allotted
                 unfilled.append((step, order, ending, is_left_out))
                 if not step.succeeded and not (ending and ending.is_void):
                     (left_out if is_left_out else demand)[order.offer] += order.amount.amount
+        # Orders in the running share the offer pro rata. Those left out share what the others leave
+        # unsold, and are void if nothing is left.
         for step, order, ending, is_left_out in unfilled:
             id_, face = order.offer, order.amount.amount
             if id_ not in self._offers or (ending and ending.is_void):

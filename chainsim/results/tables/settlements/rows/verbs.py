@@ -1,7 +1,8 @@
-"""Completes the rows of verbs with their planned times, and with the reasons for their failures.
+"""Completes the settlements of verbs with their planned times and the reasons for their failures.
 
-On the ledger, a deal that a verb has cleaned up looks like one that its parties chose to cancel,
-which is no failure.
+A *verb* is a scenario's action of several transactions, such as ``issue``. If it fails half-way, it
+*cleans up* by cancelling its deal. On the ledger, that looks like a deal that its parties chose to
+cancel, which is no failure. This module gives such a row the verb's failure as its ending.
 """
 
 from __future__ import annotations
