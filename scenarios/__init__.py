@@ -1,10 +1,13 @@
-"""Scenario files: schema, loader, faults, workloads and the shipped library.
+"""Scenario files, which describe a run: their schema, loader, faults, workloads and examples.
 
-- ``--set``, ``--validators`` and ``--fault``: ``syntax.overrides``, ``reading.by_hand``.
-- Dates and amounts: ``rewriting.notation``, ``values.money``.
-- What each schema means: ``tables.meanings``.
-- The genesis: ``tables.genesis_spec``.
-- Errors that span several fields: ``validation.rules``.
+Start at ``schema`` for what a file can contain, and at ``loader`` for how it is read.
+
+- ``--set``, ``--validators`` and ``--fault``: ``syntax.overrides``,
+  ``loading.stage1_read.by_hand``.
+- Dates and amounts: ``loading.user_notation.notation``, ``values.money``.
+- The differences between versions of the format: ``tables.meanings``.
+- The genesis, which is the ledger's initial state: ``tables.genesis_spec``.
+- Errors that span several fields: ``loading.cross_field_rules``.
 - The basic actions of each fault, which the simulator carries out: ``faults.primitives``.
 """
 

@@ -1,4 +1,9 @@
-"""Facts that follow from a scenario's fields: its protocol's rules, its length and its nodes."""
+"""Facts that follow from a scenario's fields: its protocol's rules, its length and its nodes.
+
+A protocol's *declaration* states its messages, leader rule and fault model. The *plan* is the list
+of transactions (*steps*) that the scenario sends. The loader also calls the functions on nodes for
+a scenario with errors, so they skip entries that are not ``whole`` (validly parsed).
+"""
 
 from __future__ import annotations
 
@@ -87,9 +92,9 @@ def ledger_nodes(scenario: Scenario) -> list[Validator]:
 def own_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
     """Yield (table, field, value) for each setting in which a node overrides its scenario."""
     tables = ("cpu", Cpu, node.cpu), ("disk", Disk, node.disk), ("network", Network, node)
-    for table, cls, own in tables:
+    for table, cls, overrides in tables:
         for name in cls.__struct_fields__:
-            if (value := getattr(own, name, None)) is not None:
+            if (value := getattr(overrides, name, None)) is not None:
                 yield table, name, value
 
 

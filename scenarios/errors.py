@@ -1,4 +1,9 @@
-"""Errors in a scenario file, with place and message."""
+"""Errors and warnings about a scenario file, and the helpers that word them.
+
+Each error has a field path, a message and, if known, a line:
+
+    faults[2].node: unknown node "v9" (line 31)
+"""
 
 from __future__ import annotations
 
@@ -128,6 +133,8 @@ def is_mistyped(wrong: str, right: str) -> bool:
         return wrong == right
     shared = _shared_length(wrong, right)
     wrong, right = wrong[shared:], right[shared:]
+    # After the common beginning, the words must differ by one extra letter, a swap, one missing
+    # letter or one changed letter.
     swapped = wrong[:2][::-1] + wrong[2:]
     return right in (wrong[1:], swapped) or right[1:] in (wrong, wrong[1:])
 
@@ -176,7 +183,7 @@ def printable(text: str) -> str:
     """Escape newlines and control characters, so that ``text`` is safe to print."""
     if text.isprintable():
         return text
-    joiners = {it.start() for it in _JOINER.finditer(text)}
+    joiners = {match.start() for match in _JOINER.finditer(text)}
     return "".join(
         c if c.isprintable() or n in joiners else c.encode("unicode_escape").decode()
         for n, c in enumerate(text)

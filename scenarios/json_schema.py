@@ -1,4 +1,9 @@
-"""The JSON Schema of scenario files, for completion and validation in editors."""
+"""The JSON Schema of scenario files, for completion and validation in editors.
+
+msgspec derives a schema from the structs of ``scenarios.schema``. This module adapts it to what
+users write: "2s" instead of microseconds, a file name instead of a list, and shorthands. A
+*variant* is a scenario that ``extends`` a base scenario, and so may leave out required fields.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,7 @@ def json_schema() -> dict[str, Any]:
     """JSON Schema (2020-12) of what ``scenarios.loader`` reads."""
     members = [*(cls for family in FAMILIES.values() for cls in family.values()), FileTable]
     refs, definitions = msgspec.json.schema_components([Scenario, *members], ref_template=_REF)
+    # A family is a base class whose subclasses are told apart by ``kind``, such as the faults.
     for base, family in FAMILIES.items():
         tags = {tag: cls.__name__ for tag, cls in family.items()}
         definitions[base.__name__] = {
@@ -43,6 +49,7 @@ def json_schema() -> dict[str, Any]:
         if issubclass(cls, Steady):  # opening hours give it a default
             definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
+    # A limit or a fault may also be written as one string.
     limits = definitions["Expect"]["properties"]["metric"]
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}
     faults = definitions["Scenario"]["properties"]["faults"]
@@ -67,7 +74,9 @@ def _allow_extension(definitions: dict[str, Any]) -> None:
     required fields, of the top level and of the tables that a variant can change."""
     scenario = definitions["Scenario"]
     partial = _partial(scenario, "", definitions)["properties"]
-    complete = {key: it for key, it in scenario["properties"].items() if it != partial[key]}
+    complete = {
+        key: field for key, field in scenario["properties"].items() if field != partial[key]
+    }
     alone = {"required": scenario.pop("required"), "properties": complete}
     scenario["anyOf"] = [alone, {"required": ["extends"]}]
     scenario["properties"] = partial
@@ -89,25 +98,27 @@ def _allow_extension(definitions: dict[str, Any]) -> None:
 def _partial(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> dict[str, Any]:
     """The schema of a variant's value at ``path``, in which merged tables require only their id.
     Adds a definition ``PartialNAME`` for each table that differs."""
-    found = dict(schema)
+    relaxed = dict(schema)
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
         if (table := _partial(definitions[name], path, definitions)) != definitions[name]:
             definitions[f"Partial{name}"] = table
-            found["$ref"] = _REF.format(name=f"Partial{name}")
+            relaxed["$ref"] = _REF.format(name=f"Partial{name}")
     if "anyOf" in schema:
-        found["anyOf"] = [_partial(it, path, definitions) for it in schema["anyOf"]]
-        found.pop("discriminator", None)
+        relaxed["anyOf"] = [_partial(option, path, definitions) for option in schema["anyOf"]]
+        relaxed.pop("discriminator", None)
     if "items" in schema and path in BY_ID:
-        found["items"] = _partial(schema["items"], f"{path}[]", definitions)
+        relaxed["items"] = _partial(schema["items"], f"{path}[]", definitions)
     if isinstance(values := schema.get("additionalProperties"), dict):
-        found["additionalProperties"] = _partial(values, f"{path}.*", definitions)
+        relaxed["additionalProperties"] = _partial(values, f"{path}.*", definitions)
     if "properties" in schema:
         fields = schema["properties"].items()
-        found["properties"] = {k: _partial(it, join(path, k), definitions) for k, it in fields}
+        relaxed["properties"] = {
+            k: _partial(field, join(path, k), definitions) for k, field in fields
+        }
     if "required" in schema:
-        found["required"] = [it for it in schema["required"] if it == "id"]
-    return found
+        relaxed["required"] = [key for key in schema["required"] if key == "id"]
+    return relaxed
 
 
 def _as_written(schema: Any) -> Any:
@@ -135,11 +146,12 @@ def _as_written(schema: Any) -> Any:
 
 
 def _structs(roots: Iterable[type]) -> list[type]:
-    found: dict[type, None] = {}
+    """All struct classes that can be reached from ``roots``, except the bases of families."""
+    classes: dict[type, None] = {}
 
     def walk(type_: Any) -> None:
-        if isinstance(type_, inspect.StructType) and type_.cls not in (*found, *FAMILIES):
-            found[type_.cls] = None
+        if isinstance(type_, inspect.StructType) and type_.cls not in (*classes, *FAMILIES):
+            classes[type_.cls] = None
             for field in type_.fields:
                 walk(field.type)
         for name in ("type", "item_type", "value_type"):
@@ -150,7 +162,7 @@ def _structs(roots: Iterable[type]) -> list[type]:
 
     for root in roots:
         walk(struct_type(root))
-    return list(found)
+    return list(classes)
 
 
 def _write_defaults(cls: type, definition: dict[str, Any]) -> None:

@@ -1,7 +1,23 @@
-"""Loads a scenario from a path or by shipped name, reporting all errors at once.
+"""Turns a scenario's TOML file into a valid, immutable ``Scenario``, or reports all its errors.
 
-``_load`` lists the stages. Each is in the ``stage.py`` of its folder, and takes the value that the
-one before it returns. After parsing, each stage continues with the parts that are still valid.
+Every run begins here, and so does the path of every payment: the file states it, or a workload
+that generates it. ``scenarios.plan`` later turns those into timed transactions, which clients send
+to the validators. Users write loosely ("2s", "10:15", the name of a spreadsheet), but a run must be
+exact and repeatable. The loader closes that gap in four stages, each in the ``stage.py`` of a
+folder of ``scenarios.loading``:
+
+- Read: parse the text, merge it over any *base* scenario that it ``extends``, and apply the
+  *overrides* (``--set PATH=VALUE``).
+- Convert: write out short forms, read the *data files* (such as a CSV file of payments), and build
+  typed structs.
+- Check: apply the rules that span several fields.
+- Warn: point out what is valid, but probably not meant.
+
+After parsing, a stage doesn't stop at an error, but goes on with the parts that are still valid, so
+that the user can correct everything at once. Start reading at ``_load``.
+
+A *shipped* scenario comes with chainsim, and is loaded by name. A file's *schema* is the version of
+the format in which it is written; old files keep their old meaning.
 """
 
 from __future__ import annotations
@@ -64,9 +80,13 @@ def load(
 
     ``overrides`` are ``PATH=VALUE`` strings applied in order, followed by ``seed``. Any invalid
     input raises ``ScenarioErrors``. ``report`` receives a summary of each data file, and warnings.
-    ``stored`` is for the scenario of a run folder. ``to_end`` says that the caller will simulate
-    the whole duration, and refuses one that is too long for that.
+
+    ``stored`` says that the file is the copy in a past run's folder, which must still open even if
+    a new run would be refused. ``to_end`` says that the caller will simulate the whole duration, so
+    that one that is too long for that is an error.
     """
+    # A file names its data files relative to its own folder, so that it loads from any working
+    # directory. A shipped scenario has no such folder.
     folder = None if argument in shipped() else Path(argument).parent
     text = read_text(argument)
     return load_text(
@@ -101,18 +121,33 @@ def load_text(
     """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
     against ``folder``, by default the current directory."""
     settings = [parse_setting(override) for override in overrides]
+    # The seed is one more override, so it is validated like any field. It comes last in order to
+    # win over a ``seed=`` among the others.
     if seed is not None:
         settings.append(parse_setting(f"seed={seed}"))
     request = LoadRequest(text, source, tuple(settings), folder or Path(), report, stored, to_end)
+    # Up to schema 5, the length of a day can depend on the rest of the file. Such a file is first
+    # tried with days of 24 hours, and loaded again with short ones if those don't fit. So ``_load``
+    # may be called twice, and ``guess`` tells it which attempt it is in.
     return older_schemas.load_guessing_days(partial(_load, request))
 
 
 def _load(request: LoadRequest, guess: older_schemas.DayGuess) -> Scenario:
+    """Take a file through all stages. Raises ``ScenarioErrors``."""
     checked = _read_and_check(request, guess, added_days=None)
+
+    # The ledger has a date only once the central bank has opened a business day, and it refuses
+    # dated business without one. Users needn't plan those openings, but only the checked scenario
+    # shows whether they are needed.
     if days := _days_to_add(checked):
-        # Times and plans depend on the days, so the file is read again with them.
+        # The openings decide which virtual time a date or clock time means, so all that was
+        # converted without them is stale, and the file is read again.
         checked = _read_and_check(request, guess, added_days=days)
+
+    # Errors are raised only here, so that the user gets those of all stages, from the last pass.
     valid = accept(checked)
+
+    # Warnings come after the errors, so that their rules can rely on a valid scenario.
     if request.report is not None:
         warn(valid, request.report)
     return _finish(valid)
@@ -121,51 +156,71 @@ def _load(request: LoadRequest, guess: older_schemas.DayGuess) -> Scenario:
 def _read_and_check(
     request: LoadRequest, guess: older_schemas.DayGuess, added_days: Raw | None
 ) -> Checked:
+    """Read, convert and check a file, collecting its errors. ``added_days`` is a workload that
+    opens business days, to be added to the file's own."""
+    # Each pass starts from the text, because the later stages rewrite the parsed tables in place.
     read = read_file(request)
+    # Short forms and data files become ordinary tables first. A payment from a spreadsheet thus
+    # gets the same checks as one that was typed in.
     expanded = expand(read, guess, added_days, _load_base)
+    # Times become microseconds and amounts minor units, so that a run computes with exact integers.
     converted = convert(expanded)
+    # Fields that are valid alone can still conflict, as when a fault names an unknown node.
     return check(converted)
 
 
 def _load_base(base: Source) -> Scenario:
+    """Load a base by itself, to learn the length of day that a file inherits from it."""
+    # ``expand`` gets this as an argument, because importing the loader would be a cycle.
     return load_text(base.text, base.name, folder=base.folder)
 
 
 def _days_to_add(checked: Checked) -> Raw | None:
-    """The workload of business days that a file lacks, if its schema implies one."""
+    """The workload that opens business days, if the file needs one and may get it; else None."""
     read = checked.converted.expanded.read
+    # Before schema 6, a file had to open its days itself, and adding them would change its results.
     if not checked.needs_day or not Meanings.of(read.document).implied_days:
         return None
     days = needed_days.days_to_add(read.document, checked.scenario)
+    # A valid file that chainsim saved must repeat its run exactly, even if that run lacked days.
     if days and not checked.errors and _is_saved_run(read.source, checked.scenario):
         return None
     return days
 
 
 def _finish(valid: Valid) -> Scenario:
-    """State the first day, the faults as the protocol means them, and the data files' warnings."""
+    """Write into a valid scenario the values that could not be decided earlier."""
     scenario = valid.scenario
+    # The default first day depends on the holidays of the genesis (the ledger's initial state).
+    # Stating it gives the plan, the ledger and a saved copy of the scenario the same date.
     first = first_business_day(scenario, merged(scenario))
     calendar = msgspec.structs.replace(scenario.calendar, start=first)
+    # A fault may name PBFT's message types under any protocol. They are translated here, so that
+    # the simulator can compare them with the messages that are really sent.
     protocol = declared(scenario)
     faults = tuple(fault.meant_for(protocol) for fault in scenario.faults)
+    # A misread data file gives wrong figures without any error. Its warnings are therefore kept in
+    # the scenario, so that the run's summary can repeat them.
     doubts = [text for summary in valid.expanded.data_files.summaries for text in _doubts(summary)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
 
 
 def _is_saved_run(parsed: Source, scenario: Scenario) -> bool:
-    """Whether chainsim wrote the file of a valid scenario, which must then repeat as it ran."""
+    """Whether chainsim itself wrote the file of this valid scenario, as a record of a run."""
+    # Saved files carry no mark, so they are recognised by their layout. There are two: a full one
+    # that states every default, and a brief one.
     if not is_saved(parsed.text):
         return False
     if states_defaults(parsed.text):
         return True
-    # A user's file can begin like a brief one, but it won't state its market as chainsim does.
-    own, brief = tomllib.loads(parsed.text), tomllib.loads(brief_toml(scenario))
-    for workload in (*tables(own, "workload"), *tables(brief, "workload")):
+    # A user's file can begin like a brief one. So the scenario is written out again, and the file
+    # counts as saved only if it states its calendar, genesis and workload in exactly that way.
+    given, rewritten = tomllib.loads(parsed.text), tomllib.loads(brief_toml(scenario))
+    for workload in (*tables(given, "workload"), *tables(rewritten, "workload")):
         for step in tables(workload, "steps"):
-            step.pop("origin", None)  # Loading adds it.
-    return all(own.get(key) == brief.get(key) for key in ("calendar", "genesis", "workload"))
+            step.pop("origin", None)  # Loading adds the step's place in the file, which may differ.
+    return all(given.get(key) == rewritten.get(key) for key in ("calendar", "genesis", "workload"))
 
 
 def _doubts(summary: FileSummary) -> list[str]:
@@ -176,8 +231,11 @@ def _doubts(summary: FileSummary) -> list[str]:
 
 
 def stored_settings(rules_version: int | None) -> list[str]:
-    """The ``--set`` overrides for loading a stored chain's scenario. A scenario of rules version 1
-    needs one, because it doesn't state the version that its amounts depend on."""
+    """The overrides needed to load the scenario of a stored chain with this version of the rules.
+
+    The ledger's rules are versioned, and amounts depend on the version. A scenario of version 1
+    doesn't state its version, so an override must.
+    """
     return [f"genesis.rules_version={RULES_V1}"] if rules_version == RULES_V1 else []
 
 
@@ -185,5 +243,6 @@ def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
     """The data files that loading this scenario would read."""
     folder = Path() if argument in shipped() else Path(argument).parent
     document = Source(read_text(argument), argument, folder).document
+    # An override can name a data file too, or replace one.
     apply(document, map(parse_setting, overrides))
     return named_files(document, folder)

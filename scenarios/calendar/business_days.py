@@ -1,9 +1,12 @@
 """Converts between virtual time and the dates and clock times of a scenario's business days.
 
-All arithmetic with days goes through these classes. Their virtual time contains business days only;
-``real_weeks`` adds the closed ones. The planned opening of a day (DAY_OPEN) is 00:00 on its date,
-and the time until the next opening stands for its 24 hours. The ledger's date follows as soon as
-the opening is executed, so it lags while the chain is stalled.
+Virtual time is the simulator's clock, in microseconds. A day may be *compressed*: if it takes 20 s,
+noon is 10 s into it. All arithmetic with days goes through these classes. Their virtual time
+contains business days only; ``real_weeks`` adds weekends and holidays.
+
+The planned opening of a day (the transaction DAY_OPEN) is 00:00 on its date, and the time until the
+next opening stands for its 24 hours. The ledger's date follows as soon as the opening is executed,
+so it lags while the chain is stalled.
 
 If holidays take no time, later dates come earlier in the run. Dates in a scenario allow for the
 holidays that a script adds, but not for the random holidays of the ``market`` workload.
@@ -28,7 +31,8 @@ TICK: Final = datetime.timedelta(microseconds=1)
 LAST_DAY: Final = datetime.date(9998, 12, 31)
 """Later dates are out of range, so that a search for the next business day can't overflow."""
 _MAX_DAYS: Final = 10**9
-"""More real days than 63 bits of microseconds contain; only tiny compressed days get further."""
+"""A cap on the numbers of days. Days of 24 hours would overflow 63 bits of microseconds sooner, so
+only tiny compressed days reach it."""
 
 
 class DayGrid:
@@ -97,8 +101,11 @@ class Timetable(DayGrid):
         self._holidays: Final = sorted(
             day.toordinal() for day in self.closed.holidays if not self.closed.is_weekend(day)
         )
-        self._workdays: Final = [it for it in range(7) if it not in self.closed.weekend]
+        self._workdays: Final = [
+            weekday for weekday in range(7) if weekday not in self.closed.weekend
+        ]
         self._skipped: Final = self._business_days_before(first.toordinal())
+        """The number of business days from the year 1 up to ``first``."""
         self._ordinals: Final[dict[int, int]] = {}
 
     def date_of(self, number: int) -> datetime.date:
@@ -129,6 +136,8 @@ class Timetable(DayGrid):
         """
         day, start_us, length_us = self.day_at(at_us)
         passed_us = max(0, at_us - start_us)
+        # The clock times from ``low`` up to ``high`` fall into this virtual microsecond. ``-(-a //
+        # b)`` divides and rounds up, and ``PPM`` serves as the microseconds in a second.
         low, high = (-(-us * CLOCK_DAY_US // length_us) for us in (passed_us, passed_us + 1))
         second = -(-low // PPM) * PPM
         clock_us = second if second < high else min(low, high - 1)
@@ -173,6 +182,7 @@ class Timetable(DayGrid):
         number = min(number, _MAX_DAYS)
         if number not in self._ordinals:
             first = self.first.toordinal()
+            # Every week has a business day unless holidays take it, which bounds the search.
             later = range(first + 1, first + 7 * (number + len(self._holidays) + 1))
             self._ordinals[number] = first + bisect_right(later, number, key=self._number_from)
         return self._ordinals[number]

@@ -1,4 +1,8 @@
-"""A market's opening hours (``calendar.hours``) as periods of virtual time."""
+"""A market's opening hours (``calendar.hours``) as periods of the simulator's virtual time.
+
+A simulated day may be *compressed* to less than 24 hours, and its opening hours shrink with it.
+Times on the *market's clock* are those of a full day.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +18,8 @@ from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, parse_hours
 
 
 class OpeningHours(msgspec.Struct, frozen=True, dict=True):
-    """The period of each business day in which the market is open; it doesn't include the close.
-
-    A compressed day scales it.
-    """
+    """The period of each business day in which the market is open, up to but excluding the
+    close."""
 
     text: str
     """The clock times, such as ``09:00-15:00``."""
@@ -25,7 +27,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     day_starts_us: tuple[int, ...] = ()
     """The times at which the first days begin, as in ``DayGrid``."""
     real_weeks: StoredWeeks | msgspec.UnsetType = msgspec.UNSET
-    """Set if closed days take time."""
+    """Set if weekends and holidays take virtual time."""
 
     @property
     def clock_us(self) -> int:
@@ -67,7 +69,9 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     def extension_until(self, close_us: int, at_us: int) -> int:
         """The shortest extension that postpones a close until ``at_us``; see ``extended``."""
         start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
-        return max(0, -((start_us - at_us) * CLOCK_DAY_US // length_us) - self._times_us[1])
+        # The clock time of ``at_us``, rounded up so that the extension reaches it.
+        clock_us = -((start_us - at_us) * CLOCK_DAY_US // length_us)
+        return max(0, clock_us - self._times_us[1])
 
     def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
         """Yield the start and the end of each open period between two times."""

@@ -1,7 +1,8 @@
-"""The timetable of ``day = "24h"`` under schema 3, whose clock runs through closed days.
+"""The timetable in which weekends and holidays (*closed days*) take virtual time too.
 
-Business days keep their numbers and their 24 hours. Weekends and holidays lie between them, so a
-timer or a repair that begins on Friday evening may end on Saturday.
+It applies to scenarios with ``calendar.day = "24h"``, from version 3 of the format on. Business
+days keep their numbers and their 24 hours. Closed days lie between them, so a timer or a repair
+that begins on Friday evening may end on Saturday. An *ordinal* is a date's ``toordinal()``.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ class RealWeeks(Timetable):
         if at_us < self.openings_us[-1]:
             return super().number_at(at_us)
         passed = (at_us - self.openings_us[-1]) // CLOCK_DAY_US
+        # The business day before the first one that follows the date of ``at_us``.
         return self._number_from(self._ordinal_of(len(self.openings_us) - 1) + passed + 1) - 1
 
     def span_us(self, number: int) -> tuple[int, int]:

@@ -14,8 +14,10 @@ WEEKDAYS: Final[tuple[Weekday, ...]] = get_args(Weekday)
 
 
 def weekend_of(names: object) -> Weekend:
-    """The weekend that ``genesis.weekend`` states, or else the usual one. The field need not be
-    valid: the result always leaves a business day."""
+    """The weekend that ``names``, the value of ``genesis.weekend``, states; else the usual one.
+
+    The value need not be valid: the result always leaves a business day.
+    """
     if not isinstance(names, list | tuple):
         return USUAL_WEEKEND
     weekend = tuple(number for number, name in enumerate(WEEKDAYS) if name in names)
@@ -24,14 +26,14 @@ def weekend_of(names: object) -> Weekend:
 
 def show_days(numbers: Iterable[int]) -> str:
     """Name some weekdays, as in "Friday and Saturday"."""
-    *others, last = [WEEKDAYS[it].title() for it in numbers] or ["none"]
+    *others, last = [WEEKDAYS[number].title() for number in numbers] or ["none"]
     return f"{', '.join(others)} and {last}" if others else last
 
 
 def show_week(weekend: Weekend) -> str:
     """Name the business days of a week, as in "Sunday to Thursday"."""
-    days = [it for it in range(7) if it not in weekend]
-    starts = [it for it in days if (it - 1) % 7 in weekend] or [0]
+    days = [day for day in range(7) if day not in weekend]
+    starts = [day for day in days if (day - 1) % 7 in weekend] or [0]
     if len(starts) > 1 or len(days) < 3:
         return show_days(days)
     return f"{show_days(starts)} to {show_days([(starts[0] + len(days) - 1) % 7])}"

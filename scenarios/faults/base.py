@@ -1,7 +1,11 @@
 """Base classes of faults: timing, triggers and target selection.
 
 A fault is a struct whose fields are the schema of its ``[[faults]]`` table, tagged by ``kind``. Its
-pure method ``primitives()`` returns the actions that the simulator carries out.
+pure method ``primitives()`` returns the basic actions, such as cutting a link, that the simulator
+carries out. Its class variables tell reports and checks what kind of harm it does.
+
+A *selector* names the nodes that a fault hits, such as ``v0`` or ``city:karachi``. A *standby site*
+is a second location at which a node can resume.
 """
 
 from __future__ import annotations
@@ -212,7 +216,8 @@ class Fault(
         return self.STEADY
 
     def inability(self) -> str:
-        """The value of an ``Inability`` if the fault keeps validators from voting; else ""."""
+        """The state, such as "disk-full", in which the fault keeps validators from voting; else "".
+        It is a value of the enum ``Inability``."""
         return ""
 
     def check(self) -> None:

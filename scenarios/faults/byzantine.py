@@ -1,4 +1,9 @@
-"""``byzantine``: validators that deviate from the protocol."""
+"""The fault ``byzantine``: validators that deviate from the protocol.
+
+This module has the fault's fields and their validation. The *behaviours*, such as ``censor``, are
+implemented in ``nodes.byzantine``. A *coalition* is a group of Byzantine validators that share
+their keys, and *twins* are two copies of one validator.
+"""
 
 from __future__ import annotations
 
@@ -119,8 +124,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             raise ValueError("the field `groups` must list two groups, neither of them empty")
 
     def meant_for(self, protocol: Declaration) -> ByzantineFault:
-        own = tuple(map(protocol.own_type, self.types))
-        return self if own == self.types else msgspec.structs.replace(self, types=own)
+        translated = tuple(map(protocol.own_type, self.types))
+        return self if translated == self.types else msgspec.structs.replace(self, types=translated)
 
     def check_messages(self, protocol: Declaration) -> None:
         kind = self.traits

@@ -72,6 +72,8 @@ class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
         length_us = self.length_us()
         if length_us is None and self.until is not None and self.when is None:
             length_us = self.until - (self.at or 0)
+        # The error grows steadily, so it is largest at the end; a drift without an end exceeds any
+        # bound.
         return length_us is None or abs(self.rate - PPM) * length_us > CLOCK_DRIFT_US * PPM
 
     def primitives(self) -> tuple[Primitive, ...]:

@@ -1,4 +1,9 @@
-"""Faults of a node's disk: it is slow or full, or it loses or damages data."""
+"""Faults of a node's disk: it is slow or full, or it loses or damages data.
+
+The *durable mark* records how much of a file has been synced, so that a boot can tell lost data
+from an unfinished write. *Amnesia* is a validator's loss of its record of what it signed. Numbered
+rules are those of the project's description of PBFT.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Changes of the committee, of its keys and of licences (PBFT rules 26 to 28)."""
+"""Faults that change the validator set (the *committee*), its keys or licences.
+
+They follow PBFT rules 26 to 28. A *verb* is a scenario's action, such as ``admit``; in a network
+that is already running, some of these faults are carried out as verbs.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from scenarios.verbs.spec import VerbError
 Change = Literal["add", "remove", "rotate"]
 
 MOMENT_US = 1
+"""The nominal length of a fault that acts once."""
 
 
 class CommitteeChange(NodeFault, frozen=True, kw_only=True):

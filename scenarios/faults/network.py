@@ -1,4 +1,8 @@
-"""Faults of the network: links are cut, degraded or delayed, or single messages are affected."""
+"""Faults of the network: links are cut, degraded or delayed, or single messages are affected.
+
+Each class is one ``kind`` of a scenario's ``[[faults]]``. ``scenarios.faults.base`` explains the
+class variables, and ``primitives()`` returns the basic actions that the simulator carries out.
+"""
 
 from __future__ import annotations
 
@@ -236,8 +240,8 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
 
     def meant_for(self, protocol: Declaration) -> Mangle:
         def translated(types: Ends) -> Ends:
-            own = tuple(map(protocol.own_type, several(types)))
-            return types if own == several(types) else own
+            own_types = tuple(map(protocol.own_type, several(types)))
+            return types if own_types == several(types) else own_types
 
         hold_until = self.hold_until and translated(self.hold_until)
         return replace(self, type=translated(self.type), hold_until=hold_until)

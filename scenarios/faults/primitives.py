@@ -1,4 +1,7 @@
-"""The basic actions to which all faults reduce; the simulator interprets them.
+"""The basic actions (*primitives*) to which all faults reduce; the simulator carries them out.
+
+For example, the fault ``isolate`` is two ``Cut`` actions, one for each direction. A class's
+``IDLE`` is the explanation that a run's summary gives if the action had no effect.
 
 Node names in primitives are selectors (``primary``, ``role:exchange``), resolved each time a fault
 begins. Primitives on the same link, CPU, disk or clock combine regardless of their order in the
@@ -161,8 +164,11 @@ class Flap(Directed, frozen=True, kw_only=True):
 
 
 PICKED = 0
-"""The ``nth`` of a fault with ``picks``. Those stay out of the action, because it seeds the fault's
-random numbers, which must be the same before and after a test has made its choices."""
+"""The ``nth`` of a fault that lists the numbers of its messages in ``picks``.
+
+The list itself stays out of the action, because the action seeds the fault's random numbers. These
+must be the same before and after a test has recorded its choices in ``picks``.
+"""
 
 
 class Mangle(Directed, frozen=True, kw_only=True):

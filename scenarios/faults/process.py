@@ -1,4 +1,8 @@
-"""Faults of a node's process: it is down, frozen or slow, miscalculates, or leaves its view."""
+"""Faults of a node's process: it is down, frozen or slow, miscalculates, or leaves its view.
+
+Each class is one ``kind`` of a scenario's ``[[faults]]``. ``scenarios.faults.base`` explains the
+class variables, and ``primitives()`` returns the basic actions that the simulator carries out.
+"""
 
 from __future__ import annotations
 
@@ -177,7 +181,7 @@ class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
     WHY_NO_SITES = "reaches a validator wherever it runs"
 
     def length_us(self) -> int | None:
-        return 1
+        return 1  # The call takes no time, so the fault gets the shortest possible length.
 
     def check(self) -> None:
         if self.for_ is not None:

@@ -32,7 +32,9 @@ def is_over_by(fault: Fault, at_us: int) -> bool:
         return fault.length_us() is None and fault.until is not None and fault.until <= at_us
     if fault.every is not None and (fault.until is None or fault.until > at_us):
         return False
-    return all(it.until_us is not None and it.until_us <= at_us for it in windows(fault, at_us))
+    return all(
+        window.until_us is not None and window.until_us <= at_us for window in windows(fault, at_us)
+    )
 
 
 def windows(fault: Fault, duration_us: int) -> Iterator[Window]:

@@ -1,4 +1,9 @@
-"""Checks the options for values that a table lacks: defaults, and placeholders for balances."""
+"""Checks the options for values that a data file lacks: defaults, and placeholders for balances.
+
+The option ``defaults`` fills missing cells. The option ``names`` can translate a placeholder such
+as "N/A" to "nil", which means no balance. ``OptionNeeded`` refuses a file, and tells the user which
+option to add.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ def warn_of_unused_defaults(table: Table, options: Reading) -> None:
         if key not in table.headers:
             continue
         cells = table.column(key)
-        is_used = any(not cell.line for cell in cells)
+        is_used = any(not cell.line for cell in cells)  # A cell made from a default has no line.
         if is_used or all(cell.text.casefold() == default.casefold() for cell in cells):
             continue
         header = table.headers[key]

@@ -1,7 +1,8 @@
-"""Words the advice to set a file's option, so that the scenario is valid once it is pasted.
+"""Words the advice to set a data file's option, so that the scenario is valid once it is pasted.
 
-TOML allows each key only once. Advice on a list or table therefore repeats the entries that the
-scenario has already, and those that an earlier message about the file advises.
+An error about a file may end in ``, add ignore = ["Notes"] beside the file``. TOML allows each key
+only once. Advice on a list or table therefore repeats the entries that the scenario has already,
+and those that an earlier message about the file advises.
 """
 
 from __future__ import annotations
@@ -56,7 +57,8 @@ def _extended(options: Mapping[str, Any], setting: Mapping[str, Any]) -> dict[st
 
 
 def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> dict[str, Any]:
-    """A setting whose units keep the words of the stated ones, as a scale may follow a currency."""
+    """Join the ``units`` of a setting with the stated ones: "EUR" and "million" to "EUR
+    million"."""
     if "units" not in setting:
         return dict(setting)
     joined = {}
@@ -68,15 +70,15 @@ def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> d
 
 def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
     """The options with ``more`` added to their tables and arrays."""
-    found = dict(options)
+    combined = dict(options)
     for name, value in more.items():
         if isinstance(value, dict):
-            found[name] = found.get(name, {}) | value
+            combined[name] = combined.get(name, {}) | value
         elif isinstance(value, list) and name != "header":
-            found[name] = tuple(dict.fromkeys((*found.get(name, ()), *value)))
+            combined[name] = tuple(dict.fromkeys((*combined.get(name, ()), *value)))
         else:
-            found[name] = tuple(value) if name == "header" else value
-    return found
+            combined[name] = tuple(value) if name == "header" else value
+    return combined
 
 
 def assignments(options: Mapping[str, Any]) -> str:

@@ -1,4 +1,9 @@
-"""Reads the bid book of one auction: prices or yields, and non-competitive bids."""
+"""Reads the bids of one auction from a user's spreadsheet or CSV file.
+
+A bid's *quote* is its price or its yield; a *non-competitive* bid has none. Bidders that the
+scenario lacks are added to it. Where a file could be misread, the reader raises ``OptionNeeded``,
+which refuses the file and tells the user which option would settle the doubt.
+"""
 
 from __future__ import annotations
 
@@ -66,57 +71,62 @@ _OF_AUCTION: Final = re.compile(
 
 def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the ``bids`` of an auction; add new dealers and clients. Raises ``FileError``."""
-    found = table.read(find(sheets, COLUMNS, options), COLUMNS, options)
+    book = table.read(find(sheets, COLUMNS, options), COLUMNS, options)
     directory, auction = options.directory, options.parent
     series = directory.series.get(str(auction.get("series")), {})
     currency = options.currencies.get(series.get("id", ""), "")
-    refuse_contradictions(found, options, currency or options.currencies[""], "currency", "unit")
-    _refuse_several_auctions(found, options)
-    _check_security(found, options, series)
-    headings = {words(it.section) for it in found.records} - {words(found.records[0].section)}
-    are_kinds = all(_NON_COMPETITIVE.fullmatch(it) for it in headings)
-    account_for(found, COLUMNS, options, used=[SECTION] * are_kinds)
-    key = _quote_key(found, options, series)
-    _move_trailing_minus(found)
-    factor = _factor(found, options, key, series)
+    refuse_contradictions(book, options, currency or options.currencies[""], "currency", "unit")
+    _refuse_several_auctions(book, options)
+    _check_security(book, options, series)
+    headings = {words(record.section) for record in book.records} - {words(book.records[0].section)}
+    are_kinds = all(_NON_COMPETITIVE.fullmatch(heading) for heading in headings)
+    # Headings within the table count as understood if they only mark the non-competitive bids.
+    account_for(book, COLUMNS, options, used=[SECTION] * are_kinds)
+    key = _quote_key(book, options, series)
+    _move_trailing_minus(book)
+    factor = _factor(book, options, key, series)
     dealers: list[str] = []
-    number_of = _numbering(found, options)
+    number_of = _numbering(book, options)
 
     def bid(record: Record) -> Raw:
         cell = record.cells.get("currency")
         code = names.currency_code(str(cell.value), directory) or str(cell.value) if cell else ""
         row: Raw = {"number": number_of(record)}
-        row["amount"] = money(found, record, options, "amount", code, currency)
+        row["amount"] = money(book, record, options, "amount", code, currency)
         if series and (asset := row["amount"].split()[-1]) not in (currency, series["id"]):
             text = f"the amount is in {asset}, but the auction sells {series['id']}, which is in "
             text += f"{currency}; auction a series in {asset}, or convert the file to {currency}"
             raise FileError(text, record.line, record.cells["amount"].column, Remedy.STATED)
         if not _is_non_competitive(record, key):
-            row[key] = _quote(found, record.required(key), factor)
+            row[key] = _quote(book, record.required(key), factor)
         if "dealer" in record.cells:
             row["dealer"] = names.firm(record.cells["dealer"], options, dealers)
         return row
 
-    rows, found = converted(found, bid, options)
-    _check_size(rows, found, series, options)
+    rows, book = converted(book, bid, options)
+    _check_size(rows, book, series, options)
     _add_bidders(rows, key, auction, options, directory)
-    return rows, found
+    return rows, book
 
 
-def _refuse_several_auctions(found: Table, options: Reading) -> None:
+def _refuse_several_auctions(book: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` if the rows differ in security, tenor or auction."""
     groups = {
-        found.headers[key]: [str(it.value) for it in found.column(key)]
+        book.headers[key]: [str(cell.value) for cell in book.column(key)]
         for key in ("isin", "asset")
-        if key in found.headers
+        if key in book.headers
     }
-    for index, header in found.unread.items():
-        cells = [cell for record in found.records if (cell := record.at(index))]
-        is_like = all(_TENOR.search(words(it)) or names.ISIN.search(it) for it in cells)
+    for index, header in book.unread.items():
+        cells = [cell for record in book.records if (cell := record.at(index))]
+        is_like = all(_TENOR.search(words(cell)) or names.ISIN.search(cell) for cell in cells)
         if not options.ignores(header) and (is_like or _OF_AUCTION.fullmatch(words(header))):
             groups[header] = cells
-    sections = [record.section for record in found.records]
-    groups[SECTION] = [it for it in sections if _TENOR.search(words(it)) or names.ISIN.search(it)]
+    sections = [record.section for record in book.records]
+    groups[SECTION] = [
+        section
+        for section in sections
+        if _TENOR.search(words(section)) or names.ISIN.search(section)
+    ]
     for header, cells in groups.items():
         values = list({words(cell): cell for cell in cells}.values())
         if len(values) > 1:
@@ -125,11 +135,15 @@ def _refuse_several_auctions(found: Table, options: Reading) -> None:
             raise OptionNeeded(text, where={header: values[0]})
 
 
-def _check_security(found: Table, options: Reading, series: Raw) -> None:
+def _check_security(book: Table, options: Reading, series: Raw) -> None:
     """Raises ``FileError`` if the file is about another security than the auction."""
-    first, directory = found.records[0], options.directory
+    first, directory = book.records[0], options.directory
     cells = [first.cells[key] for key in ("isin", "asset") if key in first.cells]
-    cells += [CellEntry(it.text, it.line, 0) for it in found.remarks if it.text == first.section]
+    cells += [
+        CellEntry(remark.text, remark.line, 0)
+        for remark in book.remarks
+        if remark.text == first.section
+    ]
     for cell in cells if series else ():
         for name in names.series_in(names.renamed(cell, options), directory):
             is_other = name in directory.series or "isin" in series
@@ -139,15 +153,15 @@ def _check_security(found: Table, options: Reading, series: Raw) -> None:
                 raise OptionNeeded(text, cell.line, cell.column, names={key: series["id"]})
 
 
-def _quote_key(found: Table, options: Reading, series: Raw) -> str:
+def _quote_key(book: Table, options: Reading, series: Raw) -> str:
     """Choose the bids' "price" or "rate" column; if the file has both, the series' terms decide."""
     terms = series.get("terms", {})
     form = terms.get("bids") if isinstance(terms, dict) else "price"
-    has = [key for key in ("price", "rate") if found.column(key)]
+    has = [key for key in ("price", "rate") if book.column(key)]
     key = "rate" if has == ["rate"] or (len(has) == 2 and form in ("yield", "coupon")) else "price"
     other = "price" if key == "rate" else "rate"
-    if other in found.headers:
-        options.summary.ignored.append(found.headers[other])
+    if other in book.headers:
+        options.summary.ignored.append(book.headers[other])
     sets_rental = series.get("instrument") == "sukuk" and "coupon" not in series
     if key == "rate" and series and form is None and not sets_rental:
         options.directory.bid_in_yields(series["id"])
@@ -155,18 +169,18 @@ def _quote_key(found: Table, options: Reading, series: Raw) -> str:
     return key
 
 
-def _move_trailing_minus(found: Table) -> None:
+def _move_trailing_minus(book: Table) -> None:
     """Rewrite a rate like 0,055- as -0,055. After an amount, the dash may only mean "no cents"."""
-    for record in found.records:
+    for record in book.records:
         cell = record.cells.get("rate")
         if cell and (parts := re.fullmatch(r"([\d.,]*\d ?%?)[-\u2212]", str(cell.value))):
             record.cells["rate"] = replace(cell, value=f"-{parts[1]}")
 
 
-def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
+def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
     """The multiplier that converts a column's quotes to percent. Raises ``OptionNeeded`` if their
     size contradicts the default, as when a workbook stores 8.38 % as 0.0838."""
-    unit = found.units.get(key, "")
+    unit = book.units.get(key, "")
     if word := unknown_word(unit, _PER_YEAR):
         text = f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000, per unit'
         raise FileError(text, remedy=Remedy.STATED)
@@ -175,15 +189,17 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
     ):
         return factor
     cells = [
-        r.cells[key] for r in found.records if key in r.cells and not _is_non_competitive(r, key)
+        r.cells[key] for r in book.records if key in r.cells and not _is_non_competitive(r, key)
     ]
-    quotes = [] if key in options.units else sorted(readable_numbers(found, cells))
+    quotes = [] if key in options.units else sorted(readable_numbers(book, cells))
     if not quotes:
         return Decimal(1)
+    # Without a stated unit, the quotes are taken as percent. Each test below refuses a size that is
+    # implausible for that: prices like yields, fractions, or prices per 1,000.
     highest = quotes[-1]
     if key == "price" and series.get("coupon") and 2 <= highest < 25:
         text = f'prices of at most {highest} look like yields (if not: units.price = "%"); if so'
-        rate = found.headers.get(key, "")
+        rate = book.headers.get(key, "")
         raise OptionNeeded(text, cells[0].line, cells[0].column, columns={"rate": rate})
     if any("%" in str(cell.value) for cell in cells):
         return Decimal(1)
@@ -202,8 +218,8 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
     return Decimal(1)
 
 
-def _quote(found: Table, cell: CellEntry, factor: Decimal) -> Decimal:
-    number, unit = found.figure(cell)
+def _quote(book: Table, cell: CellEntry, factor: Decimal) -> Decimal:
+    number, unit = book.figure(cell)
     if any(word not in _PER_YEAR for word in words(unit).split()):
         raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)
     factor = factor_of(words(unit)) or factor
@@ -211,33 +227,37 @@ def _quote(found: Table, cell: CellEntry, factor: Decimal) -> Decimal:
 
 
 def _is_non_competitive(record: Record, key: str) -> bool:
-    marks = [record.cells[it].value for it in ("price", "rate", "type") if it in record.cells]
+    marks = [
+        record.cells[field].value for field in ("price", "rate", "type") if field in record.cells
+    ]
     marks += [cell for cell in record.row if isinstance(cell, str) and "comp" in cell.lower()]
     if key not in record.cells:
         marks += [record.section, *record.row]
     return any(_NON_COMPETITIVE.fullmatch(words(mark)) for mark in marks)
 
 
-def _numbering(found: Table, options: Reading) -> Callable[[Record], int]:
+def _numbering(book: Table, options: Reading) -> Callable[[Record], int]:
     """A function that gives a bid's reference number: that of the file, or else its position."""
-    cells = found.column("number")
-    if not any((it := written(str(cell.value))) and not (it.unit and it.sign) for cell in cells):
-        options.summary.ignored += [found.headers["number"]] if cells else []
-        positions = {record.line: n for n, record in enumerate(found.records, 1)}
+    cells = book.column("number")
+    numbers = (written(str(cell.value)) for cell in cells)
+    # A reference such as "B-17" parses as a unit and a negative number, and is no bid number.
+    if not any(number and not (number.unit and number.sign) for number in numbers):
+        options.summary.ignored += [book.headers["number"]] if cells else []
+        positions = {record.line: n for n, record in enumerate(book.records, 1)}
         return lambda record: positions[record.line]
 
     def stated(record: Record) -> int:
         cell = record.required("number")
-        number = found.number(cell)[0]
+        number = book.number(cell)[0]
         if number != number.to_integral_value() or abs(number) >= 2**31:
             text = "expected a whole number below 2^31; to number the bids in order"
-            raise OptionNeeded(text, cell.line, cell.column, ignore=[found.headers["number"]])
+            raise OptionNeeded(text, cell.line, cell.column, ignore=[book.headers["number"]])
         return int(number)
 
     return stated
 
 
-def _check_size(rows: list[Raw], found: Table, series: Raw, options: Reading) -> None:
+def _check_size(rows: list[Raw], book: Table, series: Raw, options: Reading) -> None:
     """Warn of bids that aren't multiples of the denomination. Raises ``OptionNeeded`` if amounts
     without a unit don't seem to be in major units."""
     tokens = options.decimals
@@ -247,19 +267,23 @@ def _check_size(rows: list[Raw], found: Table, series: Raw, options: Reading) ->
     except UnitError:
         return  # reported by the validation
     amounts, unit = [parse_amount(row["amount"], tokens).minor for row in rows], step.minor or 1
-    odd = [it.line for it, amount in zip(found.records, amounts, strict=True) if amount % unit]
+    odd = [
+        record.line for record, amount in zip(book.records, amounts, strict=True) if amount % unit
+    ]
     refused = f"the ledger will refuse {len(odd):,} of {len(rows):,} bids, which aren't multiples "
     currency = options.currencies.get(step.asset, step.asset)
     refused += f"of the denomination, {Units(decimals=tokens).text(step.minor, currency)}"
     if odd:
         options.summary.caution(f"{refused}: line {listed(odd)}")
     is_mostly_odd = 2 * len(odd) > len(rows)
-    if states_unit(found, "amount") or not (is_mostly_odd or 1000 * sum(amounts) < target.minor):
+    if states_unit(book, "amount") or not (is_mostly_odd or 1000 * sum(amounts) < target.minor):
         return
     cause = refused if is_mostly_odd else "all bids are less than a thousandth of the target"
     text = f"the amounts have no unit, and in {target.asset} {cause}"
+    # Try the amounts as millions. They fit if most are then multiples of the denomination, and
+    # their sum is between a thousandth of the target and a hundred times the target.
     places = 6 + places_of(step.asset, tokens, 2) - options.implied_decimals
-    written_amounts = readable_numbers(found, found.column("amount"))
+    written_amounts = readable_numbers(book, book.column("amount"))
     scaled = [int(number.scaleb(places)) for number in written_amounts]
     still_odd = sum(bool(amount % unit) for amount in scaled)
     fit = 2 * still_odd <= len(rows) and target.minor <= 1000 * sum(scaled) <= 10**5 * target.minor
@@ -298,7 +322,7 @@ def _add_bidders(
             continue
         if not directory.has_account(cash_account):
             sums = [Amount(n, asset) for asset, n in needed[dealer].items()]
-            balance = [show_amount(it, options.decimals) for it in sums]
+            balance = [show_amount(total, options.decimals) for total in sums]
             directory.add_account(cash_account, owner=dealer, balance=balance)
             funded += [dealer] if sums else []
         account = account_id(dealer, str(auction.get("securities", "bonds")))

@@ -1,6 +1,7 @@
-"""Warns of dates that are readable, but that their weekday or their column contradicts.
+"""Warns of dates in a data file that can be parsed, but are probably wrong.
 
-If a spreadsheet seems to have swapped day and month, the dates are still read as written.
+Either a weekday in the file contradicts the date, or the column looks as if a spreadsheet had
+swapped day and month. The dates are still read as written.
 """
 
 from __future__ import annotations
@@ -20,28 +21,28 @@ from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 
 _MANY: Final = 8
-"""This many dates are seldom in order by chance. Half as many are seldom in two formats that part
-at the 12th."""
+"""The number of dates from which their order counts as evidence of a swap. Half as many suffice if
+days up to the 12th have another format than later days."""
 WEEKDAY_HEADER: Final = re.compile(
     r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?"
     r"|(jour|d[ií]a|giorno)(.*(semaine|semana|settimana))?"
 )
 
 
-def doubt_dates(found: Table, summary: FileSummary) -> None:
+def doubt_dates(table: Table, summary: FileSummary) -> None:
     """Check each column of dates that has been read."""
-    for column in found.read_dates.values():
+    for column in table.read_dates.values():
         dated = sorted(column.values(), key=lambda pair: pair[0].line)
-        for doubt in (_wrong_weekdays(dated, found), _swap(dated, found.codes)):
+        for doubt in (_wrong_weekdays(dated, table), _swap(dated, table.codes)):
             if doubt:
                 summary.warn(doubt)
                 summary.date_doubt = doubt
 
 
-def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], found: Table) -> str:
-    wrong = list(_wrong_weekdays_beside(dated, found))
+def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], table: Table) -> str:
+    wrong = list(_wrong_weekdays_beside(dated, table))
     for cell, day in dated:
-        _, weekdays = date_and_weekdays(cell.text, found.codes)
+        _, weekdays = date_and_weekdays(cell.text, table.codes)
         if weekdays and day.weekday() not in weekdays:
             wrong.append(f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}")
     if not wrong:
@@ -49,16 +50,16 @@ def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], found: Table) -> st
     return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
 
 
-def _wrong_weekdays_beside(dated: Sequence[tuple[CellEntry, date]], found: Table) -> Iterator[str]:
+def _wrong_weekdays_beside(dated: Sequence[tuple[CellEntry, date]], table: Table) -> Iterator[str]:
     """Compare any column of weekdays with the first row of each of the table's main dates."""
     days = {(cell.line, cell.column): day for cell, day in dated}
-    for index in (n for n, header in found.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
-        for record in found.records:
+    for index in (n for n, header in table.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
+        for record in table.records:
             cell = record.cells.get("date") or record.cells.get("time")
             day = days.get((cell.line, cell.column)) if cell else None
             word = record.at(index)
             if day is None or word.isdecimal() or f"{day:%A}".startswith(word.title()):
-                continue  # this spares loading all languages
+                continue  # English names are tested first, which spares loading all languages.
             if (meant := weekdays_named(word)) and day.weekday() not in meant:
                 yield f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}"
 

@@ -1,16 +1,18 @@
 """Matches the names in data files to a scenario's parties, accounts and assets.
 
-The directory works on the unvalidated document, and adds the parties and accounts that files
-introduce to its ``genesis`` table. A resolved scenario thus has them without the files.
+A spreadsheet may say "Habib Bank" where the scenario has the id ``bank-a``. The directory works on
+the unvalidated TOML document, and adds the parties and accounts that files introduce to its
+``genesis`` table, the ledger's initial state. A saved scenario thus has them without the files. A
+*crowd* is a numbered group of investors that the scenario declares with a count. The roles ``sbp``
+and ``pvara`` are the central bank and the regulator.
 
-A register, bid book or log may also name a party by its node's ``name``. Two names are equal if
-they differ only in letter case, in the amount of space between words, or in their Unicode form.
-
-If a name in a file equals no declared one, its form decides:
+A file may also name a party by its node's ``name``. Two names are equal if they differ only in
+letter case, in the amount of space between words, or in their Unicode form. If a name in a file
+equals no declared one, its form decides:
 
 - Differs from that of one declared party only in accents, spaces or punctuation: that party; the
   summary lists each such match.
-- Fits several parties: refused; in a log, a question.
+- Fits several parties: the file is refused; for a log, the user is asked which is meant.
 - Has other vowel signs or other groups of digits, as ``123-45`` and ``12-345``: another party.
 - Is a firm's, and begins with a declared name: a new party, with a warning.
 
@@ -66,7 +68,7 @@ class Directory:
         merged = self.genesis.merged
         nodes = (*named_tables(document, "validators"), *named_tables(document, "observers"))
         self.parties: Final = {  # a node's name doesn't become that of its party in the ledger
-            node["id"]: {key: it for key, it in node.items() if key != "name"}
+            node["id"]: {key: value for key, value in node.items() if key != "name"}
             | {"role": "validator"}
             for node in nodes
         }
@@ -79,7 +81,9 @@ class Directory:
         """The ids of the parties that files added."""
         self.authority: Final = next(iter(self.with_role("pvara") or self.with_role("sbp")), None)
         """The party that is recorded as having frozen a file's frozen balances."""
-        placed = (it.get("city", DEFAULT_NODE_CITY) for it in named_tables(document, "validators"))
+        placed = (
+            node.get("city", DEFAULT_NODE_CITY) for node in named_tables(document, "validators")
+        )
         self.node_cities: Final = set(map(str, placed))
         self._nodes = nodes
         self._listed = list(map(str, array_at(document, "cities")))
@@ -93,7 +97,7 @@ class Directory:
         own_names = filter(self._owns_name, nodes)
         self._parties = NameIndex(_names([*own_names, *self.parties.values()], "name", "lei"))
         self._series = NameIndex(_names(self.series.values(), "name", "isin"))
-        self._accounts = NameIndex((it, it) for it in self.accounts)
+        self._accounts = NameIndex((id_, id_) for id_ in self.accounts)
         self._added: dict[tuple[str, str], str] = {}
         """("party" or "account", ``name_key``) -> the id, for what files added."""
         self._namesakes: dict[str, tuple[str, ...]] = {}
@@ -115,7 +119,7 @@ class Directory:
         """The ids for those of the file's names that are only similar to a declared one."""
         self._stated = set(stated_ids)
         self._earlier = {*self._numbers, *self.parties, *self.accounts}
-        self._aliases = {key: min(it) for key, it in self._spellings.items() if len(it) == 1}
+        self._aliases = {key: min(ids) for key, ids in self._spellings.items() if len(ids) == 1}
         self._derived: set[tuple[str, str]] = set()
         """The kinds and ids made from this file's names. A cell equals one only by chance."""
         self._codes: dict[str, str] = {}
@@ -125,12 +129,12 @@ class Directory:
     def cities(self) -> set[str]:
         """The cities in which nodes or parties are, or may be placed."""
         tables = (*self.parties.values(), *self.crowds.values(), *self._nodes)
-        return {*self._listed, *(str(it.get("city", DEFAULT_NODE_CITY)) for it in tables)}
+        return {*self._listed, *(str(table.get("city", DEFAULT_NODE_CITY)) for table in tables)}
 
     def detached(self) -> Directory:
         """A copy to which parties and accounts can be added without changing the scenario."""
         other = Directory({})
-        vars(other).update((k, copy(it)) for k, it in vars(self).items() if k != "_document")
+        vars(other).update((k, copy(value)) for k, value in vars(self).items() if k != "_document")
         other.series.update(deepcopy(self.series))
         return other
 
@@ -200,13 +204,15 @@ class Directory:
 
     def ledger_names(self) -> NameIndex:
         """The names of all parties and accounts so far, as a workload finds them in genesis."""
-        accounts = ((it, it) for it in self.accounts)
+        accounts = ((id_, id_) for id_ in self.accounts)
         return NameIndex([*accounts, *_names(self.parties.values(), "name", "lei")])
 
     def namesake(self, party: str) -> str | None:
-        """A party that a new one may duplicate: one whose code differs only in padding, an earlier
-        new one with a name like its own, or a declared one with whose name that of a firm begins,
-        as "Kivu Bank Ltd" does."""
+        """Find an existing party that the new ``party`` may duplicate.
+
+        That is one whose code differs only in padding, an earlier new one with a similar name, or a
+        declared one with whose name a firm's begins, as "Kivu Bank Ltd" begins with "Kivu Bank".
+        """
         name = self.parties[party].get("name", party)
         code = self._codes.get(party)
         if (padded := self._unpadded.get(_unpadded(code or name), party)) != party:
@@ -216,7 +222,7 @@ class Directory:
             first = party
         if first != party and are_alike(name, self.parties[first].get("name", first)):
             return first
-        ends = [it.start() for it in re.finditer(r"[\s,._/-]+", name)][:_MAX_STEM_WORDS]
+        ends = [gap.start() for gap in re.finditer(r"[\s,._/-]+", name)][:_MAX_STEM_WORDS]
         ids = (id_ for end in reversed(ends) for id_ in self._parties.alike(name[:end]))
         return None if self.parties[party]["role"] == "investor" else next(ids, None)
 
@@ -228,7 +234,9 @@ class Directory:
     def with_role(self, *roles: str) -> list[str]:
         """The ids of the parties with one of these ledger roles."""
         return [
-            id_ for id_, it in self.parties.items() if PARTY_ROLES.get(str(it.get("role"))) in roles
+            id_
+            for id_, party in self.parties.items()
+            if PARTY_ROLES.get(str(party.get("role"))) in roles
         ]
 
     def misspelt(self, name: str) -> str | None:
@@ -300,11 +308,13 @@ class Directory:
 
     def assign(self, field: str, values: dict[str, str]) -> None:
         """Write one field of several parties into the genesis; ``values`` has it by party."""
-        own = {table["id"]: table for table in named_tables(self._document, "genesis", "parties")}
+        declared = {
+            table["id"]: table for table in named_tables(self._document, "genesis", "parties")
+        }
         for party, value in values.items():
             self.parties[party] = self.parties[party] | {field: value}
-            if party in own:
-                own[party][field] = value
+            if party in declared:
+                declared[party][field] = value
             else:
                 role = self.parties[party].get("role")
                 self._append("parties", {"id": party, "role": role, field: value})
@@ -338,9 +348,13 @@ class Directory:
         """Set ``terms.bids = "yield"`` for a series."""
         terms = self.series[series].get("terms", {})
         self.series[series]["terms"] = terms = terms | {"bids": "yield"}
-        own = [it for it in named_tables(self._document, "genesis", "series") if it["id"] == series]
-        if own:
-            own[0]["terms"] = terms
+        declared = [
+            table
+            for table in named_tables(self._document, "genesis", "series")
+            if table["id"] == series
+        ]
+        if declared:
+            declared[0]["terms"] = terms
         else:
             self._append("series", {"id": series, "terms": terms})
 
@@ -380,4 +394,6 @@ def _unpadded(code: str) -> str:
 
 def _names(items: Iterable[Raw], *fields: str) -> Iterator[tuple[str, str]]:
     """Yield each item's id and the values of its ``fields``, paired with that id."""
-    return ((str(it[key]), it["id"]) for it in items for key in ("id", *fields) if key in it)
+    return (
+        (str(item[key]), item["id"]) for item in items for key in ("id", *fields) if key in item
+    )

@@ -1,4 +1,9 @@
-"""Adds to the question about a header the entries that its answers may make necessary."""
+"""Extends the error about a data file's unknown columns by the options that may be needed next.
+
+Such an error is a *question*: it prints options with a "?" for the user to fill in. Once the
+columns are explained, negative amounts or ambiguous dates could raise further questions. This
+module foresees them from samples of the cells, so that the user can answer all at once.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +47,7 @@ def add_follow_ups(
     for example in question.examples:
         unmet = {*fields} - {*example["meanings"].values()}
         example["defaults"] = {
-            it: f"the default {it}" for key, it in DEFAULTS.items() if key in unmet
+            option: f"the default {option}" for key, option in DEFAULTS.items() if key in unmet
         }
 
 
@@ -80,24 +85,26 @@ def _entries(
         yield "units.quantity", f'units.quantity is {CHOICES}; with securities, like "ones, g"'
     if options.metals and "price" in fields:
         yield "units.price", 'units.price is like "per g"; with securities, "clean per 100, per g"'
-    for values in ([*dict.fromkeys(it)] for it in samples.values()):
-        if any(_is_negative(it) for it in values):
+    for values in ([*dict.fromkeys(cells)] for cells in samples.values()):
+        if any(_is_negative(value) for value in values):
             yield "negative", SIGNS
-        by_day, by_month = (_days(values, it) for it in ("day-first", "month-first"))
+        by_day, by_month = (_days(values, order) for order in ("day-first", "month-first"))
         if len(by_day) == len(by_month) and by_day != by_month:
             yield "dates", ""
-        most = max(len(by_day), len(by_month))
+        # Only an order of day and month that parses the most dates can be the right one.
+        max_parsed = max(len(by_day), len(by_month))
         if any(
-            it.weekday() in options.weekend
+            day.weekday() in options.weekend
             for days in (by_day, by_month)
-            if len(days) == most
-            for it in days
+            if len(days) == max_parsed
+            for day in days
         ):
             yield "weekends", 'weekends = "monday" moves rows off weekends, when the ledger is shut'
-        if len(values) > 1 and all(it[0].isalpha() and zone_of(it) for it in values):
+        if len(values) > 1 and all(value[0].isalpha() and zone_of(value) for value in values):
             yield "timezone", 'timezone is that of the market, like "Europe/Berlin"'
+        # Times such as 93000 (HHMMSS), or Unix times in seconds, milliseconds or microseconds.
         if "time" in fields and all(
-            re.fullmatch(r"\d{5,6}|1\d{9}(\d{3}){,2}", it) for it in values
+            re.fullmatch(r"\d{5,6}|1\d{9}(\d{3}){,2}", value) for value in values
         ):
             yield "time_format", ""
 
@@ -109,8 +116,8 @@ def _is_negative(text: str) -> bool:
 
 def _days(values: Sequence[str], order: DateOrder) -> list[datetime.date]:
     """The dates with which the cells begin, if day and month are in this ``order``."""
-    dates, found = Dates((), order), []
-    for text in (it for it in values if kind_of(it) == "time"):
+    dates, days = Dates((), order), []
+    for text in (value for value in values if kind_of(value) == "time"):
         with suppress(Unclear):
-            found.append(dates.date(re.split(r"[ T](?=\d\d?:)", text)[0]))
-    return found
+            days.append(dates.date(re.split(r"[ T](?=\d\d?:)", text)[0]))
+    return days

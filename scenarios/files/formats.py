@@ -1,7 +1,8 @@
-"""Parses locale-dependent numbers and dates, with one format for a whole column.
+"""Parses the numbers and dates in users' data files, with one format for a whole column.
 
-``1.234``, ``3/4/2021`` and ``210403`` are ambiguous. The column's other cells decide the format;
-if they cannot, the ambiguity is reported as an error.
+``1.234``, ``3/4/2021`` and ``210403`` are ambiguous. The column's other cells decide the format; if
+they cannot, the ambiguity is reported as an error. ``codes`` are the scenario's currency codes,
+which hint at the language of the names of months and weekdays.
 """
 
 from __future__ import annotations
@@ -78,10 +79,10 @@ def plain_sign(text: str) -> str:
         return text
     bare = _LAYOUT.sub("", _DASH.sub("-", _QUOTED.sub(r"\2", text)))
     bare = _LAST_PLUS.sub("", bare)
-    found = _SIGNED.fullmatch(bare)
-    if found is None:
+    signed = _SIGNED.fullmatch(bare)
+    if signed is None:
         return bare
-    before, sign, *rest = found.groups("")
+    before, sign, *rest = signed.groups("")
     digits = r"(?=\d|(?<![^\W\d])[.,]\d)"  # the point of "Rs.5" is not a decimal mark
     return re.sub(digits, sign or "-", before + "".join(rest), count=1)
 
@@ -108,11 +109,11 @@ def written(text: str) -> Written | None:
     if text.isascii() and text.replace(".", "", 1).isdigit() and "." not in (text[0], text[-1]):
         return Written("", text, "", "")  # the usual cell of a large file
     text = text.translate(_ARABIC_MARKS)
-    found = _NUMBER.fullmatch(_NEGATIVE.sub(r"-\1", _SPACED.sub("", text.removesuffix("/-"))))
-    if found is None:
+    parts = _NUMBER.fullmatch(_NEGATIVE.sub(r"-\1", _SPACED.sub("", text.removesuffix("/-"))))
+    if parts is None:
         return None
-    unit = f"{found['before']} {found['after']}".strip()
-    return Written(found["sign"], found["digits"], found["power"] or "", unit)
+    unit = f"{parts['before']} {parts['after']}".strip()
+    return Written(parts["sign"], parts["digits"], parts["power"] or "", unit)
 
 
 def decimal_mark(digits: str) -> str:
@@ -134,15 +135,15 @@ class Numbers:
 
     def __init__(self, texts: Iterable[str], setting: str | None, separator: str) -> None:
         """Infer the mark from ``texts`` and the column ``separator``, or use ``setting``."""
-        found: dict[str, str] = {}
+        example_by_mark: dict[str, str] = {}
         for text in texts if setting is None else ():
             number = written(text) or written(plain_sign(text))
             if number is not None and (mark := decimal_mark(number.digits)):
-                found.setdefault(mark, text)
-        self.ambiguous: Final = found.pop("?", "")
+                example_by_mark.setdefault(mark, text)
+        self.ambiguous: Final = example_by_mark.pop("?", "")
         """The first number whose only separator may mark thousands or decimals."""
-        self.mark: Final = setting or next(iter(found), "")
-        self.contrary: Final = tuple(found.values()) if len(found) > 1 else ()
+        self.mark: Final = setting or next(iter(example_by_mark), "")
+        self.contrary: Final = tuple(example_by_mark.values()) if len(example_by_mark) > 1 else ()
         """Two numbers with different decimal marks, if there are such."""
         self._english = separator == ","
         self.likely_mark: Final = "," if separator == ";" else "."
@@ -214,6 +215,7 @@ can't be YYYYMMDD, because their month would be 19 or 20."""
 SIX_DIGITS: Final = re.compile(r"\d{6}(?:[T ,_-].*)?")
 """Matches a date of six digits, and any time of day after it."""
 _NEAR_DAYS: Final = 366
+"""The maximum distance from the run's first day at which a reading of a date is plausible."""
 
 
 class Dates:
@@ -232,15 +234,17 @@ class Dates:
         for text in texts if setting is None else ():
             if self.order or not _DATE_LIKE.search(text):
                 continue
-            found = year_last(text, codes) or _BEFORE_CLOCK.match(text)
-            if found is None:
+            numbers = year_last(text, codes) or _BEFORE_CLOCK.match(text)
+            if numbers is None:
                 continue
-            if len(found[4]) == 2:
-                if int(found[3]) > 12:
+            # The groups are the first number, the separator, the second number and the year. With a
+            # two-digit year, any number may be the year, so such a date decides nothing.
+            if len(numbers[4]) == 2:
+                if int(numbers[3]) > 12:
                     self.likely_first = "month"
-            elif int(found[1]) > 12 or found[2] == ".":
+            elif int(numbers[1]) > 12 or numbers[2] == ".":
                 self.order = "day-first"
-            elif int(found[3]) > 12:
+            elif int(numbers[3]) > 12:
                 self.order = "month-first"
 
     def date(self, text: str, six_digits: str = "") -> date:
@@ -248,20 +252,20 @@ class Dates:
         if the run's dates reveal it. Raises ``Unclear``."""
         alone, _ = date_and_weekdays(text, self._codes)
         for pattern in _NAMED:
-            found = pattern.fullmatch(alone)
-            if found is not None and found["name"][:3] in MONTHS:
-                month = MONTHS.index(found["name"][:3]) + 1
+            parts = pattern.fullmatch(alone)
+            if parts is not None and parts["name"][:3] in MONTHS:
+                month = MONTHS.index(parts["name"][:3]) + 1
                 # Another language may begin another month alike: "marras" is November in Finnish.
-                if not _ENGLISH[month - 1].startswith(found["name"]):
-                    months = {it for _, it, _ in worded_dates(alone, self._codes)}
+                if not _ENGLISH[month - 1].startswith(parts["name"]):
+                    months = {number for _, number, _ in worded_dates(alone, self._codes)}
                     month = months.pop() if len(months) == 1 else month
-                return _date(text, found["year"].lstrip("'"), month, int(found["day"]))
-        if found := year_last(text, self._codes):
-            return _in_order(text, found, self._order_of(text, found, six_digits))
-        if self.order == "year-first" and (found := _SHORT_DAY_LAST.fullmatch(alone)):
-            return _in_order(text, found, self.order)
-        if found := _YEAR_FIRST.fullmatch(alone):
-            return _date(text, found[1], int(found[3]), int(found[4]))
+                return _date(text, parts["year"].lstrip("'"), month, int(parts["day"]))
+        if parts := year_last(text, self._codes):
+            return _in_order(text, parts, self._order_of(text, parts, six_digits))
+        if self.order == "year-first" and (parts := _SHORT_DAY_LAST.fullmatch(alone)):
+            return _in_order(text, parts, self.order)
+        if parts := _YEAR_FIRST.fullmatch(alone):
+            return _date(text, parts[1], int(parts[3]), int(parts[4]))
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
@@ -278,17 +282,17 @@ class Dates:
             hint = ""
         raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"{hint}')
 
-    def _order_of(self, text: str, found: re.Match[str], six_digits: str) -> str:
+    def _order_of(self, text: str, parts: re.Match[str], six_digits: str) -> str:
         """The order of a date whose year is last or short. Raises ``AmbiguousOrder``."""
-        if len(found[4]) == 2:
+        if len(parts[4]) == 2:
             if self._is_stated:
                 return self.order
-            if six_digits and not found[2]:
+            if six_digits and not parts[2]:
                 return six_digits
             raise AmbiguousOrder(f'"{text}" may begin with the day, the month or the year')
         if self.order in ("day-first", "month-first"):
             return self.order
-        if int(found[1]) != int(found[3]):
+        if int(parts[1]) != int(parts[3]):
             raise AmbiguousOrder(
                 f'"{text}" may begin with the day or the month; say which: '
                 'dates = "day-first" or "month-first"'
@@ -302,9 +306,9 @@ def year_last(text: str, codes: Codes) -> re.Match[str] | None:
     return _YEAR_LAST.fullmatch(alone) or _COMPACT.fullmatch(alone)
 
 
-def _in_order(text: str, found: re.Match[str], order: str) -> date:
+def _in_order(text: str, parts: re.Match[str], order: str) -> date:
     """The date of a match of ``year_last``. Raises ``Unclear``."""
-    first, second, third = found.group(1, 3, 4)
+    first, second, third = parts.group(1, 3, 4)
     if order == "year-first":
         return _date(text, first.zfill(2), int(second), int(third))
     day, month = (second, first) if order == "month-first" else (first, second)

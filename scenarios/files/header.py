@@ -1,4 +1,10 @@
-"""Finds a table's header row, and matches its cells to the expected columns."""
+"""Finds the header row in a user's data file, and matches its cells to the expected columns.
+
+A header may stand below titles, and may carry a unit, as in "Amount (EUR million)". Each expected
+``Column`` has a *key*, such as ``amount``, and the names that it may go by. If columns are missing
+or ambiguous, the error is a *question* (``OptionNeeded``) that shows the user which option to add.
+A text file arrives as several sheets, one for each separator that it may use.
+"""
 
 from __future__ import annotations
 
@@ -45,8 +51,8 @@ class Header(msgspec.Struct, frozen=True):
     def names(self) -> list[str]:
         """The name by which options refer to each column: its header, or else "column N"."""
         width = max(len(row.cells) for row in self.sheet.rows)
-        texts = [str(it)[:MAX_TEXT] for it in self.title] + [""] * (width - len(self.title))
-        return [it or f"column {n + 1}" for n, it in enumerate(texts)]
+        texts = [str(cell)[:MAX_TEXT] for cell in self.title] + [""] * (width - len(self.title))
+        return [text or f"column {n + 1}" for n, text in enumerate(texts)]
 
 
 def match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None:
@@ -55,12 +61,12 @@ def match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None:
     for column in columns:
         if name in column.names:
             return column, ""
-        found = name.split()
-        for cut in range(len(found) - 1, 0, -1):
-            if found[cut] not in column.units:
+        parts = name.split()
+        for cut in range(len(parts) - 1, 0, -1):
+            if parts[cut] not in column.units:
                 break
-            if " ".join(found[:cut]) in column.names:
-                return column, " ".join(found[cut:])
+            if " ".join(parts[:cut]) in column.names:
+                return column, " ".join(parts[cut:])
     return None
 
 
@@ -90,7 +96,7 @@ def find(
                 continue
             places, clash = _places(sheet, index, columns, options, rest=rest)
             if places and _lacking(Header(sheet, index, places), columns, options):
-                # Only now, so that "Value (R$)" doesn't compete with a column "Amount".
+                # Signs are tried second, so that "Value (R$)" doesn't compete with "Amount".
                 places, clash = _places(sheet, index, columns, options, rest=rest, signs=True)
             header = Header(sheet, index, places)
             if not _lacking(header, columns, options):
@@ -105,7 +111,7 @@ def find(
         # A mark that splits all rows alike is the separator, and any other belongs to the cells.
         even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
         others = [header for header in others if header.sheet.separator in even] or others
-        likeliest = max(others, key=lambda it: _rank_as_header(it, options))
+        likeliest = max(others, key=lambda header: _rank_as_header(header, options))
         raise _without_header(sheets, columns, options) or _lacking_columns(
             likeliest, columns, options
         )
@@ -123,15 +129,20 @@ def _is_evenly_split(sheet: Sheet) -> bool:
 
 
 def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float, int]:
-    """Score a row as a header, by the options that name it and its texts with cells below them."""
+    """A sort key for how much a row looks like the header, when no row has all columns.
+
+    A header that the options supply ranks first. Then come the number of columns that options name,
+    the number of text cells with data below them, and the number of all such cells.
+    """
     row, *below = header.sheet.rows[header.index : header.index + 4]
-    filled = {n for it in below for n, cell in enumerate(it.cells) if cell != ""}
-    heads = [it for n, it in enumerate(row.cells) if it != "" and n in filled]
+    filled = {n for lower in below for n, cell in enumerate(lower.cells) if cell != ""}
+    heads = [cell for n, cell in enumerate(row.cells) if cell != "" and n in filled]
     heads_data = any(
-        len(it.cells) == len(row.cells) and "number" in map(kind_of, it.cells) for it in below[:1]
+        len(lower.cells) == len(row.cells) and "number" in map(kind_of, lower.cells)
+        for lower in below[:1]
     )
     is_comment = str(row.cells[0]).startswith("# ") and not heads_data
-    texts = 0 if is_comment else sum(kind_of(it) == "text" for it in heads)
+    texts = 0 if is_comment else sum(kind_of(cell) == "text" for cell in heads)
     mapped = sum(key in options.columns for key, _ in header.places.values())
     return not row.line, mapped, texts + len(header.places) / 2 if len(heads) > 1 else 0, len(heads)
 
@@ -142,9 +153,10 @@ def _without_header(
     """The question about a file that begins with data in place of a header; else None."""
     skipped = SkippedLines(options)
     sheet = bare_sheet(
-        replace(it, rows=tuple(row for row in it.rows if row.line not in skipped)) for it in sheets
+        replace(sheet, rows=tuple(row for row in sheet.rows if row.line not in skipped))
+        for sheet in sheets
     )
-    if sheet is None or any(match(it, columns) for row in sheet.rows[:20] for it in row.cells):
+    if sheet is None or any(match(cell, columns) for row in sheet.rows[:20] for cell in row.cells):
         return None
     names = numbered(sheet.rows[0])
     sheet = with_header(sheet, tuple(names))
@@ -156,7 +168,7 @@ def _without_header(
     error = _lacking_columns(header, columns, options)
     if isinstance(error, OptionNeeded):
         error.certain = {"header": names}
-        error.examples = [it | error.certain for it in error.examples]
+        error.examples = [example | error.certain for example in error.examples]
         error.details.insert(0, "the file begins with data, so it has no header")
     return error
 
@@ -175,14 +187,18 @@ def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
 
 def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
     """The keys of the required or mapped columns that a row lacks."""
-    found = {key for key, _ in header.places.values()}
-    given = {*found, *options.defaults, *(c.replaces for c in columns if c.key in options.columns)}
-    others = {str(it) for n, it in enumerate(header.title) if n not in header.places}
+    matched = {key for key, _ in header.places.values()}
+    given = {
+        *matched,
+        *options.defaults,
+        *(c.replaces for c in columns if c.key in options.columns),
+    }
+    others = {str(cell) for n, cell in enumerate(header.title) if n not in header.places}
     others -= {"", *options.where}
-    if all(HARMLESS.fullmatch(words(it)) or options.ignores(it) for it in others):
-        given |= {c.replaces for c in columns if c.key in found and c.replaces}
+    if all(HARMLESS.fullmatch(words(title)) or options.ignores(title) for title in others):
+        given |= {c.replaces for c in columns if c.key in matched and c.replaces}
     required = [c.key for c in columns if c.required and not given & {c.key, c.alternative}]
-    return list(dict.fromkeys([*(key for key in options.columns if key not in found), *required]))
+    return list(dict.fromkeys([*(key for key in options.columns if key not in matched), *required]))
 
 
 def _places(
@@ -202,20 +218,20 @@ def _places(
     for number, cell in enumerate(row.cells):
         if not isinstance(cell, str) or not 0 < len(cell) <= MAX_TEXT or number in places:
             continue
-        found = match(cell, columns)
-        has_money_unit = found is not None and found[1] and "$" in found[0].units
-        if has_money_unit or (signs and found is None):
-            found = match(with_codes(cell, options.codes), columns) or found
-        if found and (fits := found[0].fits) and (below := cells_below(sheet, index, number)):
-            found = found if any(map(fits, below)) else None
-        key = found[0].key if found else words(cell).replace(" ", "_")
+        matched = match(cell, columns)
+        has_money_unit = matched is not None and matched[1] and "$" in matched[0].units
+        if has_money_unit or (signs and matched is None):
+            matched = match(with_codes(cell, options.codes), columns) or matched
+        if matched and (fits := matched[0].fits) and (below := cells_below(sheet, index, number)):
+            matched = matched if any(map(fits, below)) else None
+        key = matched[0].key if matched else words(cell).replace(" ", "_")
         if key in options.columns or options.ignores(cell):
             continue
-        if found is None and rest:
+        if matched is None and rest:
             places[number] = (key, "")
-        elif found is not None:
-            if key in taken and found[0].ranked:
-                ranks = [_rank(it, found[0]) for it in (row.cells[taken[key]], cell)]
+        elif matched is not None:
+            if key in taken and matched[0].ranked:
+                ranks = [_rank(title, matched[0]) for title in (row.cells[taken[key]], cell)]
                 if ranks[0] < ranks[1]:
                     continue
                 if ranks[0] > ranks[1]:
@@ -233,42 +249,49 @@ def _places(
                 clash = clash or question
                 continue
             taken[key] = number
-            places[number] = (key, found[1])
+            places[number] = (key, matched[1])
     return places, clash
 
 
 def cells_below(sheet: Sheet, index: int, number: int, *, whole: bool = False) -> list[str]:
     """The filled cells of the column ``number`` below the row ``index``, or a sample of them."""
     rows = sheet.rows[index + 1 : None if whole else index + SAMPLED_ROWS]
-    return [str(it)[:MAX_TEXT] for row in rows for it in row.cells[number : number + 1] if it != ""]
+    return [
+        str(cell)[:MAX_TEXT]
+        for row in rows
+        for cell in row.cells[number : number + 1]
+        if cell != ""
+    ]
 
 
 def _rank(header: Cell, column: Column) -> int:
     """The index of the first of ``column.names`` with which ``header`` begins."""
-    return next(n for n, it in enumerate(column.names) if f"{words(header)} ".startswith(f"{it} "))
+    return next(
+        n for n, name in enumerate(column.names) if f"{words(header)} ".startswith(f"{name} ")
+    )
 
 
 def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Reading) -> Places:
     """Find the columns that the option ``columns`` names, with the units in their headers."""
     places: Places = {}
     row = sheet.rows[index]
-    if any(str(it).startswith("column ") for it in options.columns.values()):
-        width = max(len(it.cells) for it in sheet.rows[index : index + SAMPLED_ROWS])
+    if any(str(name).startswith("column ") for name in options.columns.values()):
+        width = max(len(lower.cells) for lower in sheet.rows[index : index + SAMPLED_ROWS])
         row = replace(row, cells=row.cells + ("",) * (width - len(row.cells)))
     units = {column.key: column.units for column in columns}
     is_title = sum(cell != "" for cell in row.cells) < min(2, sum(c.required for c in columns))
     for key, name in options.columns.items():
         if isinstance(name, int):
-            found = [name - 1] if 0 < name <= len(row.cells) and not is_title else []
+            indexes = [name - 1] if 0 < name <= len(row.cells) and not is_title else []
         else:
-            found = [n for n, cell in enumerate(row.cells) if cell == name]
-            found = found or [n for n, cell in enumerate(row.cells) if same(cell, name)]
-            untitled = (n for n, it in enumerate(row.cells) if it == "" and not is_title)
-            found = found or [n for n in untitled if name == f"column {n + 1}"]
-        if len(found) > 1:
+            indexes = [n for n, cell in enumerate(row.cells) if cell == name]
+            indexes = indexes or [n for n, cell in enumerate(row.cells) if same(cell, name)]
+            untitled = (n for n, cell in enumerate(row.cells) if cell == "" and not is_title)
+            indexes = indexes or [n for n in untitled if name == f"column {n + 1}"]
+        if len(indexes) > 1:
             text = f'several columns are called "{name}"; to read the first'
-            raise OptionNeeded(text, row.line, found[1] + 1, columns={key: found[0] + 1})
-        for number in found:
+            raise OptionNeeded(text, row.line, indexes[1] + 1, columns={key: indexes[0] + 1})
+        for number in indexes:
             if isinstance(name, int) and kind_of(row.cells[number]) != "text":
                 text = "has a number in place of a header; if the file has no header"
                 raise OptionNeeded(text, row.line, header=numbered(row))
@@ -289,9 +312,10 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         name = str(options.columns[lacking[0]])
         text = f'no column "{name}"{typing_hint(name, names)}; {shown}'
         return FileError(text, line, remedy=Remedy.OPTION)
+    # A column that was matched only by a doubtful name is asked about again.
     read = {n: key for n, (key, _) in header.places.items()}
     for n, key in list(read.items()):
-        column = next((it for it in columns if it.key == key), None)
+        column = next((column for column in columns if column.key == key), None)
         name = words(names[n]).removesuffix(header.places[n][1]).strip()
         is_open = column and (name in column.doubtful or column.replaces in lacking)
         is_open = is_open or (key == "unit" and "amount" in lacking)
@@ -314,14 +338,15 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         return FileError(text, line, remedy=Remedy.STATED)
     text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in read.items())
     text += "; say what these columns mean" if samples else ""
-    fields = [it for it in columns if it.key not in options.columns]
+    fields = [column for column in columns if column.key not in options.columns]
     fields = possible_fields(fields, samples, read.values(), options)
-    wanted = [it for it in columns if it.key in lacking]
+    wanted = [column for column in columns if column.key in lacking]
     question = meanings_needed(text, samples, fields, wanted, line, options.codes)
     unmet = [
-        it.key
-        for it in fields
-        if it.key in lacking or (samples and not it.required and it.key not in read.values())
+        field.key
+        for field in fields
+        if field.key in lacking
+        or (samples and not field.required and field.key not in read.values())
     ]
-    add_follow_ups(question, {names[n]: it for n, it in sampled.items()}, unmet, options)
+    add_follow_ups(question, {names[n]: cells for n, cells in sampled.items()}, unmet, options)
     return question

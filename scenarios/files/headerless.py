@@ -1,4 +1,7 @@
-"""Recognises a table without a header or separators, and classifies cells by their form."""
+"""Recognises a data file that lacks a header or separators, so that its error can say so.
+
+It judges by the form of the cells: whether each is a time, a number or text.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +29,7 @@ from scenarios.files.decoding.sheets import (
 _NUMBER: Final = re.compile(r"(?i)[^\w.,]*\d[\d.,' ]*(e[+-]?\d+)?\W*")
 _MOMENT: Final = re.compile(r"(\d{1,4}([-/.])\w{1,3}\2\d{2,4}\b|\d\d?:\d\d).*")
 _SAMPLED: Final = 20
+"""The number of rows that are examined."""
 _SEPARATOR: Final = re.compile(r"[;\t|]|(?<!\d),|,(?!\d{3}(?!\d))")
 """Matches a mark that may separate columns, unlike a comma between thousands."""
 
@@ -49,12 +53,16 @@ def numbered(row: SheetRow) -> list[str]:
 
 def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
     """The widest sheet, if it begins with data; otherwise None."""
-    tables = (it for it in sheets if len(it.rows) > 1)
-    sheet = max(tables, key=lambda it: min(len(row.cells) for row in it.rows[:2]), default=None)
+    tables = (sheet for sheet in sheets if len(sheet.rows) > 1)
+    sheet = max(
+        tables, key=lambda sheet: min(len(row.cells) for row in sheet.rows[:2]), default=None
+    )
     if sheet is None or not sheet.rows[0].line:
         return None
     first, *others = (list(map(kind_of, row.cells)) for row in sheet.rows[:_SAMPLED])
     filled = [sum(cell != "" for cell in row.cells) for row in sheet.rows[:_SAMPLED]]
+    # The first row is data if it has more than text and a later row has the same form, unless it is
+    # as sparse as a title.
     is_preamble = 2 * filled[0] <= max(filled)
     return sheet if {*first} != {"text"} and first in others and not is_preamble else None
 
@@ -67,11 +75,11 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     lines = [line.rstrip() for line in with_line_feeds(text).split("\n") if line.strip("-=_ ")]
     lines = lines[: 10 * _SAMPLED]
     # Titles and totals may break the pattern, so most lines are enough.
-    most = max(2, len(lines) * 4 // 5)
+    min_aligned = max(2, len(lines) * 4 // 5)
     if len(lines) - sum(bool(_SEPARATOR.search(line)) for line in lines) < max(1, len(lines) // 5):
         return
     gaps = Counter(place for line in lines for place in _gaps(line))
-    if max(gaps.values(), default=0) < most and not _are_packed(lines):
+    if max(gaps.values(), default=0) < min_aligned and not _are_packed(lines):
         return
     has_header = not any(map(str.isdecimal, lines[0]))
     message = "the file seems to have columns of fixed width" + " and no header" * (not has_header)
@@ -93,4 +101,4 @@ def _gaps(line: str) -> Iterator[int]:
 
 def counts_rows(cells: Sequence[str]) -> bool:
     """Whether the cells are consecutive row numbers, from 0 or 1."""
-    return any(all(it == str(n) for n, it in enumerate(cells, start)) for start in (0, 1))
+    return any(all(cell == str(n) for n, cell in enumerate(cells, start)) for start in (0, 1))

@@ -1,6 +1,8 @@
-"""The columns of each kind of data file, and their conversion to scenario values.
+"""The reader (``KINDS``) and the options (``OPTIONS``) of each kind of data file.
 
-Amounts in files, including face values, are in major currency units such as rupees.
+A reader converts a file's sheets to the value that the scenario could have stated inline. Most
+readers have modules of their own; that of *steps*, a script with one transaction in each row, is
+here. Amounts in files, including face values, are in major currency units such as rupees.
 """
 
 from __future__ import annotations
@@ -47,9 +49,11 @@ class Content(msgspec.Struct, frozen=True):
     places: tuple[Place, ...] = ()
 
 
-def _content(rows: list[dict[str, Any]], found: Table) -> Content:
-    columns = ({key: it.column for key, it in record.cells.items()} for record in found.records)
-    return Content(rows, tuple(map(Place, (it.line for it in found.records), columns)))
+def _content(rows: list[dict[str, Any]], parsed: Table) -> Content:
+    columns = (
+        {key: cell.column for key, cell in record.cells.items()} for record in parsed.records
+    )
+    return Content(rows, tuple(map(Place, (record.line for record in parsed.records), columns)))
 
 
 def _parties(sheets: list[Sheet], options: Reading) -> Content:
@@ -65,9 +69,9 @@ def _balances(sheets: list[Sheet], options: Reading) -> Content:
 
 
 def _log(sheets: list[Sheet], options: Reading) -> Content:
-    rows, found = log(sheets, options)
-    columns = {key: cell.column for key, cell in found.records[0].cells.items()}
-    return Content(rows, tuple(Place(record.line, columns) for record in found.records))
+    rows, parsed = log(sheets, options)
+    columns = {key: cell.column for key, cell in parsed.records[0].cells.items()}
+    return Content(rows, tuple(Place(record.line, columns) for record in parsed.records))
 
 
 _TIMES: Final = frozenset(("us", "ms", "s", "sec", "seconds", "m", "min", "minutes", "h"))
@@ -93,11 +97,13 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
             for column in columns
         )
     header = find(sheets, columns, options, rest=True)
-    found = table.read(header, columns, options)
+    parsed = table.read(header, columns, options)
     unused: dict[str, None] = {}
-    steps, kept = converted(found, lambda it: _step(found, it, options, unused), options)
-    found.unread.update({n: found.headers[k] for n, (k, _) in header.places.items() if k in unused})
-    account_for(found, (), options)
+    steps, kept = converted(parsed, lambda record: _step(parsed, record, options, unused), options)
+    parsed.unread.update(
+        {n: parsed.headers[k] for n, (k, _) in header.places.items() if k in unused}
+    )
+    account_for(parsed, (), options)
     return _content(steps, kept)
 
 
@@ -109,7 +115,7 @@ _ID: Final = re.compile(r"\d+(/\D|$)")
 
 
 def _step(
-    found: Table, record: Record, options: Reading, unused: dict[str, None]
+    parsed: Table, record: Record, options: Reading, unused: dict[str, None]
 ) -> dict[str, Any]:
     """Convert a record to a step; add the keys of cells that name no field to ``unused``."""
     cells = record.cells
@@ -118,8 +124,8 @@ def _step(
     if isinstance(at.value, datetime.date):  # a workbook's cell at midnight
         step["at"] = f"{at.value}T00:00:00"
     elif not _DATE_OR_SUM.match(str(at.value)):
-        number, unit = found.number(at)
-        unit = unit or found.units.get("at", "")
+        number, unit = parsed.number(at)
+        unit = unit or parsed.units.get("at", "")
         step["at"] = f"{number:f}{_SHORT.get(unit, unit)}"
     step["from"] = names.renamed(record.required("from"), options)
     step["tx"] = _constant(record.required("tx"))
@@ -130,15 +136,17 @@ def _step(
     if "via" in cells:
         step["via"] = cells["via"].text
     plain = {key: cell.value for key, cell in cells.items() if key not in _OF_STEP}
-    plain |= {it: names.renamed(cells[it], options) for it in plain if _ID.match(cells[it].text)}
+    plain |= {
+        key: names.renamed(cells[key], options) for key in plain if _ID.match(cells[key].text)
+    }
     if "amount" in cells:
         asset = str(cells["currency"].value) if "currency" in cells else ""
         is_metal = asset in options.metals and cells["amount"].value not in NIL
-        if is_metal and (weighed := Weights(found, options, "amount").weighed(record, asset)):
+        if is_metal and (weighed := Weights(parsed, options, "amount").weighed(record, asset)):
             plain["amount"], _ = weighed
             plain.pop("unit", None)  # it belongs to the weight, and is no field of the body
         else:
-            plain["amount"] = money(found, record, options, "amount", asset)
+            plain["amount"] = money(parsed, record, options, "amount", asset)
     step["body"], left = from_cells(step["tx"], plain)
     unused.update(dict.fromkeys(left))
     return step
@@ -150,6 +158,7 @@ def _constant(cell: CellEntry) -> str:
 
 
 _OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "via", "currency")
+"""The columns that are not passed on as fields of the transaction's body."""
 
 
 def of_days(days: Days, options: Reading) -> Content:

@@ -1,9 +1,11 @@
-"""Latencies between cities: a table with a column for each, or rows of from, to and milliseconds.
+"""Reads the network's latencies between cities from a user's data file.
+
+The file is either a *square* table, with a row and a column for each city, or a list of rows with
+from, to and milliseconds. The header of a square table may lack the corner cell above the rows'
+names. ``OptionNeeded`` refuses a doubtful file, and tells the user which option to add.
 
 Published tables mark a pair that was not measured with a blank, a dash, "n/a", 0 or -1. Such a pair
 is left out; validation reports it only if the scenario has nodes in both cities.
-
-The header of a square table may lack the corner cell above the rows' names.
 
 A city's latency to itself applies between its nodes and clients. Names of cities match in any
 letter case. A client whose city isn't in the matrix is placed in the city of the first validator.
@@ -92,14 +94,16 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     """Read a latency table as a ``network.latency`` value. Raises ``FileError``."""
     skipped = SkippedLines(options)
     sheets = [
-        _unwrapped(replace(it, rows=tuple(r for r in it.rows if r.line not in skipped)), options)
-        for it in sheets
+        _unwrapped(
+            replace(sheet, rows=tuple(r for r in sheet.rows if r.line not in skipped)), options
+        )
+        for sheet in sheets
     ]
     sheets = [_with_corner(sheet) for sheet in _split_at_spaces(sheets[0]) or sheets]
     short = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
     _refuse_bare(short)
-    squares = [it for sheet in short if (it := _square(sheet) or _unnamed(sheet))]
-    square = min(squares, key=lambda it: it.doubt is not None, default=None)
+    squares = [matrix for sheet in short if (matrix := _square(sheet) or _unnamed(sheet))]
+    square = min(squares, key=lambda matrix: matrix.doubt is not None, default=None)
     if square is not None and len(squares) > 1:
         cause = f"{len(squares)} sheets have a matrix, and the option sheet selects none"
         cause += f'; the first is "{square.sheet.name}"'
@@ -115,37 +119,48 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
         text = 'say how its times were measured: "one-way" or, like a ping, "round-trip"; if so'
         raise OptionNeeded(text, measured="round-trip")
     pairs = _named_alike(pairs)
-    is_zero_meant = not options.is_strict and (square is None or not any(it["ms"] for it in pairs))
-    zeros = [it for it in pairs if it["ms"] == 0 and is_zero_meant]
+    # Scenarios of schema 1 take a 0 literally, in a list or in a square that has nothing else.
+    is_zero_meant = not options.is_strict and (
+        square is None or not any(pair["ms"] for pair in pairs)
+    )
+    zeros = [pair for pair in pairs if pair["ms"] == 0 and is_zero_meant]
     pairs = _measured(_once(pairs, options), zeros, options)
     _warn_of_diagonal(pairs, options)
     return {"kind": "matrix", "measured": measured, "pairs": pairs}
 
 
 def _unwrapped(sheet: Sheet, options: Reading) -> Sheet:
-    """Replace each label of several lines by the scenario's city that it, or only it, has as a
-    line or spells out."""
-    labels = {it for row in sheet.rows for it in row.cells if isinstance(it, str) and "\n" in it}
+    """Replace labels of several lines by the names of the scenario's cities.
+
+    A label stands for a city if it, or one of its lines, is that name, and no other label's is.
+    """
+    labels = {
+        cell for row in sheet.rows for cell in row.cells if isinstance(cell, str) and "\n" in cell
+    }
     names: dict[Cell, str] = {}
     for city in sorted(options.directory.cities):
-        like = [it for it in labels if words(city) in map(words, (it, *it.splitlines()))]
+        like = [
+            label for label in labels if words(city) in map(words, (label, *label.splitlines()))
+        ]
         names |= {like[0]: city} if len(like) == 1 else {}
-    rows = (replace(row, cells=tuple(names.get(it, it) for it in row.cells)) for row in sheet.rows)
+    rows = (
+        replace(row, cells=tuple(names.get(cell, cell) for cell in row.cells)) for row in sheet.rows
+    )
     return replace(sheet, rows=tuple(rows)) if names else sheet
 
 
 def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
     """The sheet split at spaces, if it has one column and that gives rows of the same width."""
-    rows = [it for it in sheet.rows if not it.line or not it.text.startswith("#")]
-    if any(len(it.cells) > 1 for it in rows if it.line):
+    rows = [row for row in sheet.rows if not row.line or not row.text.startswith("#")]
+    if any(len(row.cells) > 1 for row in rows if row.line):
         return []
     rows = [
-        SheetRow(it.line, tuple(it.text.split()), is_hidden=it.is_hidden) if it.line else it
-        for it in rows
+        SheetRow(row.line, tuple(row.text.split()), is_hidden=row.is_hidden) if row.line else row
+        for row in rows
     ]
-    notes = (it for it in sheet.rows if it.line and it.text.startswith("#"))
+    notes = (row for row in sheet.rows if row.line and row.text.startswith("#"))
     widths = {len(row.cells) for row in _with_corner(Sheet(sheet.name, tuple(rows), " ")).rows}
-    ordered = tuple(sorted((*rows, *notes), key=lambda it: it.line))
+    ordered = tuple(sorted((*rows, *notes), key=lambda row: row.line))
     return [Sheet(sheet.name, ordered, " ")] if len(widths) == 1 and min(widths) > 1 else []
 
 
@@ -178,14 +193,17 @@ def _may_be_row_of_square(row: SheetRow) -> bool:
 
 def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
     """Warn of cities whose latency to themselves exceeds their median latency to others."""
-    own = {it["from"]: it["ms"] for it in pairs if it["from"] == it["to"]}
+    to_itself = {pair["from"]: pair["ms"] for pair in pairs if pair["from"] == pair["to"]}
     others: dict[str, list[Decimal]] = {}
     for pair in pairs:
         for city in (pair["from"], pair["to"]) if pair["from"] != pair["to"] else ():
             others.setdefault(city, []).append(pair["ms"])
-    far = [city for city, ms in own.items() if city in others and ms > median(others[city])]
+    far = [city for city, ms in to_itself.items() if city in others and ms > median(others[city])]
     if far:
-        cities = listed(f"{it} ({own[it]:,.1f} ms)" for it in sorted(far, key=lambda c: -own[c]))
+        cities = listed(
+            f"{city} ({to_itself[city]:,.1f} ms)"
+            for city in sorted(far, key=lambda c: -to_itself[c])
+        )
         text = f"further from itself than from most other cities: {cities}; this applies "
         options.summary.caution(f"{text}within the city, so correct or empty a wrong cell")
 
@@ -194,7 +212,11 @@ def _refuse_bare(sheets: list[Sheet]) -> None:
     """Raises ``OptionNeeded`` for a latency matrix that has only numbers and no city names."""
     for sheet in sheets:
         cells = [cell for cell in sheet.rows[0].cells if cell != ""] if bare_sheet([sheet]) else []
-        if cells and len(cells) == len(sheet.rows) and all(kind_of(it) == "number" for it in cells):
+        if (
+            cells
+            and len(cells) == len(sheet.rows)
+            and all(kind_of(cell) == "number" for cell in cells)
+        ):
             text = "has no header, so its cities have no names; with yours in place of these"
             raise OptionNeeded(text, header=[f"city-{n + 1}" for n in range(len(cells))])
 
@@ -204,22 +226,25 @@ def _once(pairs: list[Raw], options: Reading) -> list[Raw]:
     times: dict[tuple[str, str], list[Decimal]] = {}
     for pair in pairs:
         times.setdefault((pair["from"], pair["to"]), []).extend(filter(None, [pair["ms"]]))
-    repeated = [pair for pair, each in times.items() if len(each) > 1]
+    repeated = [pair for pair, values in times.items() if len(values) > 1]
     if not repeated:
         return pairs
     if not options.repeated:
         text = f"{' to '.join(repeated[0])} is listed twice or more; to use each pair's median"
         raise OptionNeeded(text, repeated="median")
     options.summary.note(f"pairs with the median of several measurements: {len(repeated):,}")
-    return [{"from": a, "to": b, "ms": median(it or [Decimal(0)])} for (a, b), it in times.items()]
+    return [
+        {"from": a, "to": b, "ms": median(values or [Decimal(0)])}
+        for (a, b), values in times.items()
+    ]
 
 
 def _measurement(sheets: list[Sheet]) -> str:
     """Detect "one-way" or "round-trip" in titles and headers; empty if absent or ambiguous."""
     texts = (words(cell) for sheet in sheets for row in sheet.rows[:20] for cell in row.cells
              if isinstance(cell, str))  # fmt: skip
-    found = {how for text in texts for name, how in MEASURED.items() if f" {name}" in f" {text}"}
-    return found.pop() if len(found) == 1 else ""
+    ways = {how for text in texts for name, how in MEASURED.items() if f" {name}" in f" {text}"}
+    return ways.pop() if len(ways) == 1 else ""
 
 
 class _Square(msgspec.Struct, frozen=True):
@@ -230,7 +255,7 @@ class _Square(msgspec.Struct, frozen=True):
     side: int
     """The index of the column that labels each row with its city."""
     doubt: str | None = None
-    """For rows without names, why their order is in doubt; empty if it is not."""
+    """The doubt about the order of rows without names: "" if none, None if rows have names."""
 
 
 def _square(sheet: Sheet) -> _Square | None:
@@ -269,12 +294,18 @@ def _unnamed(sheet: Sheet) -> _Square | None:
         for rank, (number, name) in enumerate(names.items(), 1):
             names[number] += f" ({every[:rank].count(name)})" if every.count(name) > 1 else ""
         named[-1] = SheetRow(row.line, tuple(names.get(n, "") for n in range(side + 1)))
-        for (number, name), each in zip(names.items(), below, strict=True):
-            own = str(each.cells[number]) if number < len(each.cells) else ""
-            if own.strip("0.,-") and row.line:  # the option header states the order
-                doubt = doubt or f"the rows have no names, and {name} would be {own} from itself"
-            blank = [""] * (side - len(each.cells))
-            named.append(SheetRow(each.line, (*each.cells, *blank, name), is_hidden=each.is_hidden))
+        for (number, name), data_row in zip(names.items(), below, strict=True):
+            diagonal = str(data_row.cells[number]) if number < len(data_row.cells) else ""
+            if diagonal.strip("0.,-") and row.line:  # the option header states the order
+                doubt = (
+                    doubt or f"the rows have no names, and {name} would be {diagonal} from itself"
+                )
+            blank = [""] * (side - len(data_row.cells))
+            named.append(
+                SheetRow(
+                    data_row.line, (*data_row.cells, *blank, name), is_hidden=data_row.is_hidden
+                )
+            )
         return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side, doubt)
     return None
 
@@ -305,7 +336,7 @@ def _is_name(text: str) -> bool:
 
 def _has_names(cells: list[str]) -> bool:
     """Whether a column contains only text, so that it holds no latencies."""
-    return bool(cells) and all(_is_name(it) and not _UNMEASURED.fullmatch(it) for it in cells)
+    return bool(cells) and all(_is_name(cell) and not _UNMEASURED.fullmatch(cell) for cell in cells)
 
 
 def _refuse_further_tables(square: _Square) -> None:
@@ -331,17 +362,17 @@ def _narrowed(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str],
     """Drop unneeded cities; return the smaller sheet, its city columns and the dropped names."""
     sheet, index, side = square.sheet, square.index, square.side
     every = _names(sheet.rows[index], side)
-    below = (it for it in sheet.rows[index + 1 :] if sum(cell != "" for cell in it.cells) > 1)
-    labels = {it.line: words(it.cells[side]) for it in below if side < len(it.cells)}
+    below = (row for row in sheet.rows[index + 1 :] if sum(cell != "" for cell in row.cells) > 1)
+    labels = {row.line: words(row.cells[side]) for row in below if side < len(row.cells)}
     needed, labelled = _needed((*every.values(), *labels.values()), options), {*labels.values()}
-    rows = (it for it in sheet.rows if it.line not in labels or labels[it.line] in needed)
+    rows = (row for row in sheet.rows if row.line not in labels or labels[row.line] in needed)
     names = {
         number: name
         for number, name in every.items()
         if words(name) in needed
         and (words(name) in labelled or not _has_names(cells_below(sheet, index, number)))
     }
-    others = [it for it in every.values() if words(it) not in needed]
+    others = [name for name in every.values() if words(name) not in needed]
     return Sheet(sheet.name, tuple(rows), sheet.separator), names, others
 
 
@@ -350,7 +381,9 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
         text = f"{square.doubt}; put each row's city before it or, if their order is the columns'"
         raise OptionNeeded(text, row_order="as-columns")
     _refuse_further_tables(square)
-    options.refuse_others("a square table", *(it for it in OPTIONS if it not in _OF_ROWS))
+    options.refuse_others(
+        "a square table", *(option for option in OPTIONS if option not in _OF_ROWS)
+    )
     index, side = square.index, square.side
     sheet, names, others = _narrowed(square, options)
     columns = tuple(Column(name, (), required=False, numeric=True) for name in names.values())
@@ -358,16 +391,16 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     unit = words(options.units.get("latency", ""))
     if options.units.keys() - {"latency"}:
         raise FileError("units accepts only the key latency", remedy=Remedy.OPTION)
-    found = table.read(header, columns, replace(options, units={}))
+    parsed = table.read(header, columns, replace(options, units={}))
     options.summary.rows += len(square.sheet.rows) - len(sheet.rows)
-    account_for(found, (), options, used=others)
+    account_for(parsed, (), options, used=others)
     corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
-    unit = unit or _remarked((*found.remarks, corner))
-    doubt_titles(() if unit else found.remarks, "latency", options.warn)
+    unit = unit or _remarked((*parsed.remarks, corner))
+    doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
     above = {words(name) for name in names.values()}
     left: dict[str, str] = {}
     errors = []
-    for record in found.records:
+    for record in parsed.records:
         city = str(record.cells[""].value) if "" in record.cells else ""
         if not city or words(city) in left:
             text = f'duplicate row for the city "{city}"' if city else "the row names no city"
@@ -385,10 +418,10 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
             is_pair = words(name) in left and words(city) in above
             if is_pair or _UNMEASURED.fullmatch(text) or not _is_name(text):  # else a remark
                 row = {"from": city, "to": left.get(words(name), name)}
-                pairs.append({**row, "ms": _ms(found, cell, unit)})
+                pairs.append({**row, "ms": _ms(parsed, cell, unit)})
         return pairs
 
-    return [pair for pairs in converted(found, pairs_of, options)[0] for pair in pairs]
+    return [pair for pairs in converted(parsed, pairs_of, options)[0] for pair in pairs]
 
 
 def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
@@ -396,7 +429,7 @@ def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]
     matrix, so that a later error can name its missing pairs."""
     kept = [pair for pair in pairs if pair["ms"]]
     gaps = sum(not pair["ms"] and pair["from"] != pair["to"] for pair in pairs)
-    linked = {frozenset((it["from"], it["to"])) for it in kept}
+    linked = {frozenset((pair["from"], pair["to"])) for pair in kept}
     for pair in zeros:
         if len(ends := frozenset((pair["from"], pair["to"]))) == 2 and ends not in linked:
             options.summary.warn(
@@ -436,45 +469,45 @@ def _named_alike(pairs: list[Raw]) -> list[Raw]:
 
 
 def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
-    found = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
-    unit = found.units.get("latency") or _remarked(found.remarks)
-    doubt_titles(() if unit else found.remarks, "latency", options.warn)
-    options.summary.note(f'latencies are from "{found.headers.get("latency")}", in {unit or "ms"}')
+    parsed = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
+    unit = parsed.units.get("latency") or _remarked(parsed.remarks)
+    doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
+    options.summary.note(f'latencies are from "{parsed.headers.get("latency")}", in {unit or "ms"}')
 
-    account_for(found, _COLUMNS, options)
-    needed = _needed((str(it.value) for key in _ENDS for it in found.column(key)), options)
+    account_for(parsed, _COLUMNS, options)
+    needed = _needed((str(cell.value) for key in _ENDS for cell in parsed.column(key)), options)
     is_needed = cache(lambda name: words(name) in needed)
     records = (
-        it
-        for it in found.records
-        if all(is_needed(it.cells[k].value) for k in _ENDS if k in it.cells)
+        record
+        for record in parsed.records
+        if all(is_needed(record.cells[k].value) for k in _ENDS if k in record.cells)
     )
 
     def pair(record: Record) -> Raw:
         row: Raw = {key: str(record.required(key).value) for key in _ENDS}
-        return {**row, "ms": _ms(found, record.cells.get("latency"), unit)}
+        return {**row, "ms": _ms(parsed, record.cells.get("latency"), unit)}
 
-    return converted(found, pair, options, records)[0]
+    return converted(parsed, pair, options, records)[0]
 
 
 def _remarked(rows: Iterable[SheetRow]) -> str:
     """The latency unit in a table's titles and notes, or "". Raises ``FileError`` for two units."""
     name = ""
     for row in rows:
-        for found in _REMARKED.finditer(row.text):
-            if name and name.rstrip("s") != words(found[1]).rstrip("s"):
-                text = f'both "{name}" and "{found[1]}" may be the unit; for the first'
+        for match in _REMARKED.finditer(row.text):
+            if name and name.rstrip("s") != words(match[1]).rstrip("s"):
+                text = f'both "{name}" and "{match[1]}" may be the unit; for the first'
                 raise OptionNeeded(text, row.line, units={"latency": name})
-            name = words(found[1])
+            name = words(match[1])
     return name
 
 
-def _ms(found: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
+def _ms(parsed: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
     """A cell's latency in milliseconds, using its own unit, else the column's, else ms; None if
     the pair was not measured."""
     if cell is None or _UNMEASURED.fullmatch(str(cell.value)):
         return None
-    number, own_unit = found.number(cell)
+    number, own_unit = parsed.number(cell)
     named = [_LONG.get(word, word) for word in (words(own_unit) or unit).split() if word != "in"]
     factor = _TO_MS.get(named[0]) if len(named) == 1 else None if named else Decimal(1)
     if factor is None:

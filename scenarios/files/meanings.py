@@ -1,4 +1,9 @@
-"""Asks what the columns with unknown headers mean, without proposing an answer."""
+"""Builds the error that asks a user what a data file's unknown columns mean.
+
+The error shows each column's commonest values and the possible *fields*, such as ``amount``, but
+proposes no answer. It also carries example answers, which the user doesn't see. *Trials* read the
+file again with those, to find any further options that it will need.
+"""
 
 from __future__ import annotations
 
@@ -82,19 +87,19 @@ def meanings_needed(
 ) -> OptionNeeded:
     """The question which of the ``fields`` each column holds; some must hold those ``lacking``.
     Amounts may have the signs of the currencies ``codes``."""
-    units = {it.key: OPEN for it in lacking if it.key in ("amount", "latency")}
+    units = {field.key: OPEN for field in lacking if field.key in ("amount", "latency")}
     question = OptionNeeded(text, line)
     question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
     question.options |= {"units": units} if units else {}
     choices = list(map(_choice, fields))
     choices += [f'"{IGNORE}"', '"only VALUE" (reads only the rows with this value)']
-    question.details = [*(commonest(*it) for it in samples.items())]
+    question.details = [*(commonest(*sample) for sample in samples.items())]
     question.details += [f"each meaning is one of {', '.join(choices)}"] if samples else []
     if len(samples) > len(lacking) + 1:
         question.details.append(f'"{REST}" = "{IGNORE}" ignores all those that you leave out')
     question.examples = [
-        {"meanings": dict.fromkeys(samples, IGNORE) | it}
-        for it in islice(_assignments(samples, lacking, codes), _MAX_EXAMPLES)
+        {"meanings": dict.fromkeys(samples, IGNORE) | assignment}
+        for assignment in islice(_assignments(samples, lacking, codes), _MAX_EXAMPLES)
     ]
     return question
 
@@ -107,31 +112,39 @@ def _assignments(
     Each column of numbers or times gets its turn. Texts stand for names: first those that share
     values with another column, as payers and payees do, and then those with most values.
     """
-    values = {header: {*it} - {""} for header, it in samples.items() if not counts_rows(it)}
+    values = {
+        header: {*cells} - {""} for header, cells in samples.items() if not counts_rows(cells)
+    }
 
-    kinds = {header: [_kind(cell, codes) for cell in own] for header, own in values.items()}
+    kinds = {header: [_kind(cell, codes) for cell in cells] for header, cells in values.items()}
 
     def of_kind(kind: str) -> list[str]:
-        headers = [header for header, own in kinds.items() if 2 * own.count(kind) > len(own)]
+        headers = [
+            header
+            for header, cell_kinds in kinds.items()
+            if 2 * cell_kinds.count(kind) > len(cell_kinds)
+        ]
         if kind != "time":
             return headers
         # Each row needs its time, so a column with gaps, such as one of deadlines, can't hold it.
         fullest = max((len(samples[header]) for header in headers), default=0)
         return [header for header in headers if len(samples[header]) == fullest]
 
-    with_digits = [h for h, own in values.items() if any(map(str.isdigit, "".join(own)))]
+    with_digits = [h for h, cells in values.items() if any(map(str.isdigit, "".join(cells)))]
     figures = {
-        it.key: of_kind("number" if it.numeric else "time") or with_digits
-        for it in fields
-        if it.numeric or it.key in ("time", "date")
+        field.key: of_kind("number" if field.numeric else "time") or with_digits
+        for field in fields
+        if field.numeric or field.key in ("time", "date")
     }
-    keys = [*figures, *(it.key for it in fields if it.key not in figures)]
+    keys = [*figures, *(field.key for field in fields if field.key not in figures)]
     texts = {*of_kind("text")}
     uses = Counter(cell for header in texts for cell in values[header])
     shared = {header for header in texts if any(uses[cell] > 1 for cell in values[header])}
-    names = sorted(values, key=lambda it: (it not in texts, it not in shared, -len(values[it])))
-    turns = product(*(enumerate(it[:_MAX_EXAMPLES]) for it in figures.values()))
-    for turn in sorted(turns, key=lambda it: sum(rank for rank, _ in it)):
+    names = sorted(
+        values, key=lambda header: (header not in texts, header not in shared, -len(values[header]))
+    )
+    turns = product(*(enumerate(headers[:_MAX_EXAMPLES]) for headers in figures.values()))
+    for turn in sorted(turns, key=lambda turn: sum(rank for rank, _ in turn)):
         chosen = [header for _, header in turn]
         if len({*chosen}) == len(chosen):
             yield dict(zip(dict.fromkeys((*chosen, *names)), keys, strict=False))
@@ -147,5 +160,5 @@ def _kind(cell: str, codes: Codes) -> str:
 def commonest(header: str, cells: Iterable[str]) -> str:
     """Describe a column by its header and its commonest values, with their counts."""
     counts = Counter(cells).most_common()
-    values = (f"{quoted(it) if it else 'empty'} ({count:,})" for it, count in counts)
+    values = (f"{quoted(value) if value else 'empty'} ({count:,})" for value, count in counts)
     return f"{quoted(header)}: {listed(values, _FEW if len(counts) <= _FEW else 3)}"

@@ -1,4 +1,9 @@
-"""Reads the cells that name parties and assets."""
+"""Translates the cells of a data file that name parties and assets into a scenario's ids.
+
+An asset is a currency or a *series*, such as one bond. The file's option ``names`` maps its
+spellings to ids, and the ``Directory`` knows the scenario's own. ``OptionNeeded`` refuses a file,
+and tells the user which option to add.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +75,8 @@ def _currencies_called(name: str, codes: Codes) -> tuple[str, ...]:
 
 
 def _doubt_shared_sign(text: str, name: str, options: Reading) -> None:
-    """Report a cell that several of the scenario's currencies fit; ``names`` makes it ``name``."""
+    """Report a sign such as "$" if it fits several of the scenario's currencies. ``text`` is the
+    cell, and ``name`` its translation by the option ``names``."""
     if users := _currencies_called(name, options.codes):
         chosen_currency(quoted(text), users, options, lambda code: {"names": {text: code}})
 
@@ -79,9 +85,9 @@ def series_in(text: str, directory: Directory) -> list[str]:
     """The ids of the series that a title names, and its unknown ISINs."""
     if whole := directory.security(text):
         return [whole]
-    parts = [it for it in re.findall(r"\w[\w.-]*\w", text) if it in directory.series]
+    parts = [word for word in re.findall(r"\w[\w.-]*\w", text) if word in directory.series]
     return list(
-        dict.fromkeys([*parts, *(directory.security(it) or it for it in ISIN.findall(text))])
+        dict.fromkeys([*parts, *(directory.security(isin) or isin for isin in ISIN.findall(text))])
     )
 
 
@@ -92,15 +98,15 @@ def series_and_currency(
     directory, series, code, unknown = options.directory, "", "", []
     for key, cell in cells.items():
         name = renamed(cell, options)
-        if found := directory.security(name):
-            series, earlier = found, series
-        elif found := currency_code(name, directory):
-            code, earlier = found, code
+        if asset := directory.security(name):
+            series, earlier = asset, series
+        elif asset := currency_code(name, directory):
+            code, earlier = asset, code
         else:
             unknown.append((key, name, cell))
             continue
-        if earlier not in ("", found):
-            raise FileError(f"the row is ambiguous: it names both {earlier} and {found}", line)
+        if earlier not in ("", asset):
+            raise FileError(f"the row is ambiguous: it names both {earlier} and {asset}", line)
     for key, name, cell in unknown:  # beside a known ISIN, a name is only a description
         is_other = key == "isin" and "isin" in directory.series.get(series, ())
         if not series or is_other or key == "currency":
@@ -120,12 +126,13 @@ def unknown_security(name: str, cell: CellEntry, directory: Directory) -> FileEr
     )
 
 
-def refuse_unknown_assets(found: Table, options: Reading) -> None:
+def refuse_unknown_assets(table: Table, options: Reading) -> None:
     """Raises ``FileError`` that lists all the currencies or securities that the scenario lacks."""
     directory, home = options.directory, options.currencies[""]
-    securities = [key for key in ("isin", "asset") if key in found.headers]
+    securities = [key for key in ("isin", "asset") if key in table.headers]
+    # With both an ISIN and a name, either may identify the security, so neither is checked alone.
     for key in ("currency", *securities[: len(securities) == 1]):
-        cells = [it for it in found.column(key) if it.line and it.value not in ERRORS]
+        cells = [cell for cell in table.column(key) if cell.line and cell.value not in ERRORS]
         counts = Counter(str(cell.value) for cell in cells)
         by_text = {str(cell.value): cell for cell in reversed(cells)}
         meant = {text: renamed(by_text[text], options) for text, _ in counts.most_common()}
@@ -133,9 +140,14 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
         for text, name in meant.items():
             if codes[text] and not directory.security(name):
                 _doubt_shared_sign(text, name, options)
-        unknown = [it for it in meant if not codes[it] and not directory.security(meant[it])]
-        lacking = sorted({it for it in codes.values() if it and it not in directory.currencies})
-        is_cash = key == "currency" or ("time" in found.headers and "quantity" not in found.headers)
+        unknown = [
+            text for text in meant if not codes[text] and not directory.security(meant[text])
+        ]
+        lacking = sorted(
+            {code for code in codes.values() if code and code not in directory.currencies}
+        )
+        is_cash = key == "currency" or ("time" in table.headers and "quantity" not in table.headers)
+        # A single unknown security is left to the error of its row, which can suggest a spelling.
         if len(unknown) > (not is_cash):
             cell = by_text[unknown[0]]
             shown, like = unknown[:_MAX_UNKNOWN], next(iter(directory.series), home)
@@ -146,8 +158,8 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
             else:
                 text = f"unknown assets ({len(unknown):,}): {listed(shown, _MAX_UNKNOWN)}; add "
                 text += "each to genesis.series, with this id, name or isin"
-            usual = next((it for it in meant if it not in unknown), unknown[0])
-            remedy: dict[str, Any] = {"where": {found.headers[key]: usual}}
+            usual = next((text for text in meant if text not in unknown), unknown[0])
+            remedy: dict[str, Any] = {"where": {table.headers[key]: usual}}
             text += f"; or, to read only the {counts[usual]:,} rows of {quoted(usual)}"
             if usual in unknown:
                 text, remedy["names"] = f"{text} as {like}", {usual: like}
@@ -177,13 +189,15 @@ def firm(cell: CellEntry, options: Reading, created: list[str]) -> str:
 def note_created(what: str, ids: list[str], options: Reading) -> None:
     """Add a note to a file's summary that lists the parties created for it, and warn of those
     that may exist already."""
-    named = ((options.directory.key_in_file(it), it) for it in ids)
-    others = ((name, options.directory.namesake(it)) for name, it in named)
+    named = ((options.directory.key_in_file(id_), id_) for id_ in ids)
+    others = ((name, options.directory.namesake(id_)) for name, id_ in named)
     doubts = [(name, other) for name, other in others if other and name not in options.names]
     for name, other in doubts[:MAX_LISTED]:
         text = f"{quoted(name)} became a new party beside {other}; set names = "
         options.summary.warn(f"{text}{inline({name: other})}, or map it to itself if it is new")
     if rest := doubts[MAX_LISTED:]:
-        options.summary.warn(f"more new parties resemble others: {listed(it for it, _ in rest)}")
+        options.summary.warn(
+            f"more new parties resemble others: {listed(name for name, _ in rest)}"
+        )
     if ids:
         options.summary.note(f"{what}: {listed(map(options.directory.shown, ids))}")

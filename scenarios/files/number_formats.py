@@ -1,7 +1,9 @@
 """Reads the sign and the unit that a workbook's number format shows (ECMA-376, 18.8.31).
 
-A format is rendered as the text that a spreadsheet would show, with a 1 in place of the number.
-That text is then read by the same rules as the text of a cell.
+A cell may store 5 but show "5.00 Dr" or "€5", and the user means what is shown. A format's ``code``
+has *sections*, separated by semicolons, for positive and negative numbers or other conditions. A
+section is rendered as the text that a spreadsheet would show, with a 1 in place of the number. That
+text is then read by the same rules as the text of a cell.
 """
 
 from __future__ import annotations
@@ -38,6 +40,7 @@ def _section(code: str, number: Decimal) -> str:
     sections: list[str] = _SECTION.findall(code)
     for index, section in enumerate(sections):
         if condition := _CONDITION.search(section):
+            # ``compare`` gives 0, 1 or -1, which index the signs "=", ">" and "<".
             if "=><"[int(number.compare(Decimal(condition[2])))] in condition[1]:
                 return section
         elif index or number >= 0:
@@ -47,14 +50,18 @@ def _section(code: str, number: Decimal) -> str:
 
 @lru_cache(maxsize=256)
 def _rendered(section: str) -> str:
-    section = _WHOLE.sub(lambda it: '"' * (it[0].count('"') % 2), section)
-    text = _PART.sub(lambda it: "1" if it["number"] else "".join(it.groups("")), section)
+    # Drop the dash of a whole amount, which would read as a minus, but keep the quotes balanced.
+    section = _WHOLE.sub(lambda dash: '"' * (dash[0].count('"') % 2), section)
+    text = _PART.sub(lambda part: "1" if part["number"] else "".join(part.groups("")), section)
     return plain_sign(" ".join(text.split()))
 
 
 def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
-    """A stored number with the sign that its format shows, as in ``0.00" Dr"``. A negative number
-    without a known mark stays so, unless its column's formats, ``codes``, mark positive ones."""
+    """A stored number with the sign that its format shows, as in ``0.00" Dr"``.
+
+    ``codes`` are all formats of its column. A negative number that is shown without a known mark
+    stays negative, unless those formats mark the positive numbers instead.
+    """
     own = _section(code, number)
     is_marked = "-1" in _rendered(own)
     if own == _section(code, abs(number)):  # the spreadsheet adds the minus of a negative number
@@ -64,13 +71,17 @@ def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
 
 @lru_cache(maxsize=32)
 def _reverses_signs(codes: frozenset[str]) -> bool:
-    return any("-1" in _rendered(_section(it, Decimal(1))) for it in codes)
+    return any("-1" in _rendered(_section(code, Decimal(1))) for code in codes)
 
 
 def shown_id(code: str, digits: str) -> str:
-    """Digits as a format such as ``000000`` or ``"A"00-000`` shows them; others don't apply."""
+    """Digits as an id's format, such as ``000000`` or ``"A"00-000``, shows them. Any other format
+    leaves them unchanged."""
     parts = _PART.findall(code.partition(";")[0])
-    pattern = "".join(re.sub(r'[\\"]', "", n).replace("0", "\0") + "".join(it) for n, *it in parts)
+    # NUL marks the place of each digit, so that a 0 in literal text stays a 0.
+    pattern = "".join(
+        re.sub(r'[\\"]', "", n).replace("0", "\0") + "".join(texts) for n, *texts in parts
+    )
     if not digits.isdecimal() or re.search("[#?.,%]", pattern) or "\0\0" not in pattern:
         return digits
     first, *texts = pattern.split("\0")
@@ -86,13 +97,13 @@ def format_text(code: str, number: Decimal) -> str:
 @lru_cache(maxsize=32)
 def has_debits(codes: frozenset[str]) -> bool:
     """Whether any of a column's formats shows "Dr", so that "Cr" is a credit and not crores."""
-    return any(re.search(r"(?i)(?<![a-z])dr\b", it.replace("\\", "")) for it in codes)
+    return any(re.search(r"(?i)(?<![a-z])dr\b", code.replace("\\", "")) for code in codes)
 
 
 @lru_cache(maxsize=32)
 def are_alike(codes: frozenset[str]) -> bool:
     """Whether all of a column's formats show the same words."""
-    return len({words(format_text(it, Decimal(1))) for it in codes}) == 1
+    return len({words(format_text(code, Decimal(1))) for code in codes}) == 1
 
 
 def format_unit(
@@ -110,7 +121,10 @@ def format_unit(
     may_be_shared = len(unit.currency) > 1 or (unit.currency and not is_unit(text))
     if place and may_be_shared:  # the locale says which dollar, rupee or krone it is
         country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
-        unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
+        unit = MoneyUnit(
+            unit.scale,
+            tuple(currency for currency in unit.currency if currency.startswith(country)),
+        )
         if not unit.currency:
             raise ValueError(f"unknown currency of {country}")
     return unit

@@ -1,4 +1,10 @@
-"""The options with which a scenario names a data file, and the errors that suggest one."""
+"""The options with which a scenario names a data file, and the errors that suggest one.
+
+``FileTable`` has the options as users write them, and ``Reading`` adds what a reader must know of
+the scenario. A reader in doubt raises ``OptionNeeded``, a *question* that shows the option to add.
+*Trials* then read the file again with example answers, so that one message can ask all questions. A
+*log* is a file of payments or trades with their times.
+"""
 
 from __future__ import annotations
 
@@ -211,8 +217,11 @@ class Reading(FileTable, frozen=True, kw_only=True):
         self.summary.warn(cause)
 
     def resolved(self) -> Reading:
-        """A copy in which ``columns``, ``ignore``, ``where`` and ``skip`` say what ``meanings`` and
-        ``lines`` do. Raises ``FileError`` if two columns have the same meaning."""
+        """A copy with ``meanings`` and ``lines`` rewritten as the options that readers use:
+        ``columns``, ``ignore``, ``where`` and ``skip``.
+
+        Raises ``FileError`` if two columns have the same meaning.
+        """
         columns, ignore, where = dict(self.columns), list(self.ignore), dict(self.where)
         urgent = self.urgent
         for header, answer in self.meanings.items():
@@ -229,7 +238,9 @@ class Reading(FileTable, frozen=True, kw_only=True):
             elif columns.setdefault(meaning, header) != header:
                 text = f'both "{columns[meaning]}" and "{header}" are given as the {meaning}'
                 raise FileError(text, remedy=Remedy.OPTION)
-        totals = (int(n) if n.isdecimal() else n for n, it in self.lines.items() if it == "total")
+        totals = (
+            int(n) if n.isdecimal() else n for n, kind in self.lines.items() if kind == "total"
+        )
         skip = tuple(dict.fromkeys((*self.skip, *totals)))
         return replace(
             self,
@@ -247,7 +258,9 @@ class Reading(FileTable, frozen=True, kw_only=True):
         moved = (*answers.get("columns", {}).values(), *answers.get("meanings", ()))
         fields = answers.get("meanings", {}).values()
         given["columns"] = {
-            key: it for key, it in given["columns"].items() if it not in moved and key not in fields
+            key: header
+            for key, header in given["columns"].items()
+            if header not in moved and key not in fields
         }
         return Reading(**merged(given, with_stated_units(answers, self.units))).resolved()
 
@@ -282,9 +295,9 @@ class SkippedLines:
     """The lines that the option ``skip`` names. Raises ``FileError`` for a malformed range."""
 
     def __init__(self, options: FileTable) -> None:
-        self._single = {it for it in options.skip if isinstance(it, int)}
+        self._single = {entry for entry in options.skip if isinstance(entry, int)}
         self._ranges: list[range] = []
-        for text in (it for it in options.skip if isinstance(it, str)):
+        for text in (entry for entry in options.skip if isinstance(entry, str)):
             ends = re.fullmatch(r"([1-9][0-9]{0,8})-([0-9]{1,9})", text)
             if ends is None or int(ends[1]) > int(ends[2]):
                 raise FileError(
@@ -292,10 +305,12 @@ class SkippedLines:
                     remedy=Remedy.STATED,
                 )
             self._ranges.append(range(int(ends[1]), int(ends[2]) + 1))
-        self.last_start: Final = max((*self._single, *(it[0] for it in self._ranges)), default=0)
+        self.last_start: Final = max(
+            (*self._single, *(lines[0] for lines in self._ranges)), default=0
+        )
 
     def __contains__(self, line: int) -> bool:
-        return line in self._single or any(line in it for it in self._ranges)
+        return line in self._single or any(line in lines for lines in self._ranges)
 
 
 class OptionNeeded(FileError):
@@ -319,14 +334,14 @@ class OptionNeeded(FileError):
 
 def answered(options: Mapping[str, Any], *, is_open: bool = False) -> dict[str, Any]:
     """The options without their "?" entries or, with ``is_open``, only those entries."""
-    found = {}
+    selected = {}
     for name, value in options.items():
         if isinstance(value, dict):
-            kept: Any = {key: it for key, it in value.items() if (it == OPEN) == is_open}
+            kept: Any = {key: entry for key, entry in value.items() if (entry == OPEN) == is_open}
         elif isinstance(value, list):
-            kept = [it for it in value if (it == OPEN) == is_open]
+            kept = [entry for entry in value if (entry == OPEN) == is_open]
         else:
             kept = value if (value == OPEN) == is_open else []
         if kept not in ([], {}):
-            found[name] = kept
-    return found
+            selected[name] = kept
+    return selected
