@@ -83,17 +83,18 @@ class RememberedCommits(Check):
         if key in self._shown:
             return  # a resend may follow COMMITs in that view
         self._shown[key] = None
-        for sequence in [known for known in sent if known <= record.stable]:
+        # A stable checkpoint covers these heights, so they need no certificate.
+        for sequence in [height_sent for height_sent in sent if height_sent <= record.stable]:
             del sent[sequence]
-        held = dict(record.prepared)
+        prepared_views = dict(record.prepared)
         for sequence, (epoch, view) in sent.items():
             if epoch != record.epoch or view >= record.view:
                 continue
             self._commits += 1
-            if held.get(sequence, -1) < view:
+            if prepared_views.get(sequence, -1) < view:
                 what = Text("sent {} in view {}, ", one(self._vote), view)
                 what += Text("but its {} for view {} ", self._change.upper(), record.view)
-                what += _instead(held.get(sequence))
+                what += _instead(prepared_views.get(sequence))
                 # Messages don't show whether the certificate was lost, or only left out.
                 what += Text(" (PBFT rule 13)")
                 self.fail(record.at_us, record.node, sequence, what)
@@ -129,7 +130,8 @@ class Justifications(Rules):
     def __init__(self, check: Check) -> None:
         super().__init__(check)
         self._flaws: dict[Place, list[Words]] = {}
-        """The defects in the justifications of each proposal's copies; "" for a valid copy."""
+        """For each proposal, the distinct defects of its copies' justifications; "" for a valid
+        copy."""
         self._first: dict[Place, NodeId] = {}
         """The first validator to accept each proposal; possibly its proposer, before sending it."""
 

@@ -1,4 +1,8 @@
-"""The base class of the protocol rules that a safety check applies besides its own property."""
+"""The base class of the protocol rules that a safety check applies besides its own property.
+
+A check owns such helpers and lets them follow the run's trace. For example, ``RememberedCommits``
+owns ``Justifications``, whose violations are reported under that check's name.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +37,11 @@ class Rules:
 
 
 def one_of(flaws: Iterable[Words]) -> Words:
-    """The flaw of an accepted proposal, given that of each copy. Copies with one digest can differ
-    in their unsigned parts, and the trace doesn't show which of them a validator accepted."""
+    """Joins the flaws of all copies of an accepted proposal with "or".
+
+    Copies with one digest can differ in their unsigned parts, and the trace doesn't show which of
+    them a validator accepted.
+    """
     words, *others = dict.fromkeys(flaws)
     for flaw in others:
         words = Text("{}, or {}", words, flaw)

@@ -24,6 +24,7 @@ from consensus.messages import Checkpoint, Message
 from consensus.types import Digest, NodeId, Sequence, View
 
 _Key = tuple[NodeId, str, int, View, Sequence]
+"""The slot of a signature: (signer, message type, epoch, view, sequence number)."""
 
 
 class OneSigned(Check):
@@ -94,6 +95,7 @@ class OneSigned(Check):
 
     def forget(self, last: Sequence) -> None:
         before, self._pruned = len(self._signed), last
+        # Entries with sequence number 0 belong to no block height, so they are kept.
         self._signed = {key: d for key, d in self._signed.items() if key[4] > last or not key[4]}
         self._forgotten += before - len(self._signed)
 

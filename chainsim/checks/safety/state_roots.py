@@ -40,9 +40,9 @@ class StateRoots(Check):
         self._wrong: dict[NodeId, set[Sequence]] = {}
         """The heights at which the process of each diverged validator has held a wrong state."""
         self._muted: dict[NodeId, int] = {}
-        """When each validator found its state wrong."""
+        """The time at which each validator found its state wrong, and so had to stop voting."""
         self._voted: Counter[NodeId] = Counter()
-        """The highest sequence for which each validator may have voted before that."""
+        """The highest sequence for which each validator may have voted before it had to stop."""
         self._known: dict[tuple[str, Sequence], tuple[Digest, AtHeight]] = {}
         """(kind of root, height) -> the first digest seen, and its record."""
         self._transferred: dict[NodeId, Sequence] = {}

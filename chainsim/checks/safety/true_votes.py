@@ -23,8 +23,8 @@ class TrueVotes(Check):
 
     Exempt are the executing validator's own vote, which may still await an fsync, and signers that
     have crashed, possibly between writing and sending. A lone member has no peer to send to: it
-    casts its vote by executing the block, and others get the vote in the certificate. A vote that
-    a variant holds back can reach them in the same way (``held_votes``).
+    casts its vote by executing the block, and others get the vote in the certificate. A modified
+    protocol may delay a vote, which can then reach them in the same way (``held_votes``).
     """
 
     name = "true-votes"
@@ -40,10 +40,12 @@ class TrueVotes(Check):
         if len(protocol.votes) == 1 and protocol.proposal_votes:  # a leader sends itself no vote
             self.names = protocol.agreement
         self._sent: dict[tuple[NodeId, int, int, int, bytes], None] = {}
+        """The votes that honest validators sent, as (signer, epoch, view, sequence, digest)."""
         self._crashed: dict[NodeId, None] = {}
         self._votes = 0
         self._agreed: Sequence = 0
-        """The last empty block whose votes were not simulated."""
+        """The height of the last empty block that the simulator decided without simulating
+        votes."""
         self._unsimulated = 0
         self._forgotten: Sequence = 0
         self._quorums: Final = profile_of(context).quorums(self)

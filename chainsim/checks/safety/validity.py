@@ -24,8 +24,8 @@ from nodes.block import Block
 class Validity(BlockProperty):
     """Checks that ordered requests verify, and take effect only if their client signed them.
 
-    A request signed with another party's key may be ordered (rule 3), but must fail with an
-    envelope code.
+    A request signed with another party's key may be ordered (rule 3), but the ledger must refuse it
+    with one of ``ENVELOPE_CODES``, so that it has no effect.
     """
 
     name = "validity"
@@ -77,7 +77,7 @@ class Validity(BlockProperty):
         signed: list[Request | CoSignature] = [request]
         if self._has_rules:
             signed += request.cosignatures
-        is_signed = all(verify(it.public_key, payload, it.signature) for it in signed)
+        is_signed = all(verify(signer.public_key, payload, signer.signature) for signer in signed)
         return is_signed and request.chain == self.context.chain
 
     def _is_backdated(self, block: Block, submitted_us: int) -> bool:

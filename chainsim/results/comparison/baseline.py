@@ -1,4 +1,10 @@
-"""Joins the table of settlements in full with that of the same run without faults."""
+"""Matches each settlement of a run with its *twin*, the same settlement in the run without faults.
+
+The run without faults is the *baseline*. A ``Movement`` is a payment, trade, coupon or the like,
+and has one row for each account in its ``amounts``. Where a row is late, failed or unlike its twin,
+``Join`` attaches a ``Comparison``: what the faults did to it, the value harmed, and the cause. A
+*void* row did not settle, but counts as no failure.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +35,8 @@ Row = tuple[Movement, str]
 
 
 class Join:
-    """A run's table with its ``comparisons``, and the rows that settled only without faults."""
+    """Builds ``table``: the run's settlements with their ``comparisons``, followed by the rows that
+    settled only without faults."""
 
     def __init__(
         self, table: SettlementTable, baseline: SettlementTable, causes: Causes | None
@@ -54,23 +61,28 @@ class Join:
         matches = list(self._across_accounts(matches, twins))
         shares, positions, rows = harms(matches, twins.values()), count(), []
         for row in table.rows:
-            own = {account: next(positions) for account in row.amounts}
-            is_unexcused = row.is_void and any(map(shares.get, own.values()))
+            position_by_account = {account: next(positions) for account in row.amounts}
+            is_unexcused = row.is_void and any(map(shares.get, position_by_account.values()))
             shown = _unexcused(row) if is_unexcused else row
             comparisons = {
                 account: other
-                for account, n in own.items()
+                for account, n in position_by_account.items()
                 if (other := self._compared(shown, account, matches[n].twin, shares.get(n, 0)))
             }
             rows.append(replace(shown, comparisons=comparisons) if comparisons else shown)
-        rows += [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
+        rows += [
+            self._missing(*unmatched)
+            for unmatched in twins.values()
+            if unmatched[0].settled_us is not None
+        ]
         self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
 
     def _across_accounts(
         self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
     ) -> Iterator[Match]:
-        """Yield the matches, and take the twin of a holder's income out of ``unmatched`` if only
-        the account differs, as it does after a delayed move."""
+        """Yields the matches, completing those of coupons and redemptions that were paid to another
+        account of the same holder, as after a delayed change of custodian. Removes the twins that
+        it uses from ``unmatched``."""
         income = {
             (business_of(row, 0), self._owner(account)): key
             for key, (row, account) in unmatched.items()
@@ -89,37 +101,41 @@ class Join:
     def _compared(
         self, row: Movement, account: str, twin: Movement | None, share: Fraction | int = 0
     ) -> Comparison | None:
-        """The comparison of a row with its twin; None if it is unremarkable. The faults have this
-        ``share`` in its being late or failed."""
+        """Compares a row with its twin; None if the faults left it alone and it is neither late nor
+        failed. ``share`` is the fraction of its lateness or failure that the faults caused."""
         effect, is_breach = self._effect(row, account, twin), row.outcome in BREACHES
         if not effect and not is_breach:
             return None
-        other = Comparison(effect=effect, is_shared=is_breach and share < 1 and effect != "extra")
+        comparison = Comparison(
+            effect=effect, is_shared=is_breach and share < 1 and effect != "extra"
+        )
         if twin:
             value = twin.value(account)
-            other = replace(other, outcome=twin.outcome, value=value, settled_us=twin.settled_us)
+            comparison = replace(
+                comparison, outcome=twin.outcome, value=value, settled_us=twin.settled_us
+            )
             order = twin.blocked_by.get(account)
             if effect == "extra" and order and not self._met_same_limits(row, twin, order):
-                other = replace(other, escaped=order)
+                comparison = replace(comparison, escaped=order)
         if share:
-            value = row.value(account) or other.value
-            other = replace(other, harm=value and round(value * share))
+            value = row.value(account) or comparison.value
+            comparison = replace(comparison, harm=value and round(value * share))
         cause = (
             self._cause(row, account, effect, bool(share))
             if self._causes and (effect or share)
             else None
         )
         if self._causes and cause and cause.kind != "absent" and row.outcome == "late":
-            whole = self._causes.of_delay(row.plan.step)
-            if whole and whole.kind == "absent":
-                other = replace(other, prolonged_by=whole)
+            cause_of_whole_delay = self._causes.of_delay(row.plan.step)
+            if cause_of_whole_delay and cause_of_whole_delay.kind == "absent":
+                comparison = replace(comparison, prolonged_by=cause_of_whole_delay)
         if cause and row.cause and not cause.move and row.settled_us is not None:
             cause = replace(row.cause, delay=UNSET if cause.kind == "unknown" else cause)
-        return replace(other, cause=cause)
+        return replace(comparison, cause=cause)
 
     def _met_same_limits(self, row: Movement, twin: Movement, order: AuthorityOrder) -> bool:
-        """Whether a row settled under the very limits on holders that stopped its twin. It then
-        found headroom, as the winner of a race does, and escaped nothing."""
+        """Whether a row settled under the same limits on holders that stopped its twin. If so, it
+        merely found room under the limit, and did not escape the authority's ``order``."""
         if order.type != "SERIES_RESTRICT":
             return False
         series, stopped_us = order.reference, twin.ended_us or twin.plan.at_us or NEVER_US
@@ -163,11 +179,15 @@ class Join:
         steps, accounts = (origin.step if origin else None, step), (account, *row.sides(account))
         ranked = [
             causes.of_unsold(row.reference) if row.kind == "auction" else None,
-            joint(causes.of_change(it, accounts) for it in steps),
-            *chain.from_iterable(self.holding_causes.get((it, row.asset), ()) for it in accounts),
+            joint(causes.of_change(index, accounts) for index in steps),
+            *chain.from_iterable(
+                self.holding_causes.get((side, row.asset), ()) for side in accounts
+            ),
             delay,
         ]
-        return next((it for it in ranked if it and it.kind != "unknown"), Cause("unknown"))
+        return next(
+            (cause for cause in ranked if cause and cause.kind != "unknown"), Cause("unknown")
+        )
 
     def _missing(self, twin: Movement, account: str) -> Movement:
         """A void row for one that settled without faults, such as the coupon of an unsold bond."""
@@ -187,15 +207,16 @@ class Join:
 
 
 def _unexcused(row: Movement) -> Movement:
-    """A row whose refusal the scenario expects as the failure that it is, since only the faults
-    kept it from settling."""
+    """Turns a void row into a failure. The scenario expects its refusal, but without faults it
+    would have settled."""
     assert row.ending is not None
     ending = replace(row.ending, kind="refused" if row.ending.code else "expired-unagreed")
     return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
 
 
 def _keyed(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
-    """Yield each row under a key that no fault can change, as it could a request's number."""
+    """Yields each row with a key that is equal in both runs. Request numbers would not do, since
+    faults can change them."""
     seen = Counter[Hashable]()
     for row in table.rows:
         step = row.plan.origin and row.plan.origin.plan

@@ -1,5 +1,8 @@
 """Finds the steps whose outcomes differ between two runs of one plan, and the root cause of each.
 
+A *step* is a planned transaction, and a *deal* a trade or queued payment that steps open. A
+``Pair`` holds the outcomes of either in the *undisturbed* run (no faults) and the *disturbed* one.
+A *sale* is an auction or offer, and a *move* an investor's change of custodian.
 A difference begins where a step is unfinished, too late, or overtaken by a related step; its root
 is then that of the delay (``delays``). Any other difference inherits the cause of an earlier one
 that it depends on (``relations``).
@@ -72,6 +75,7 @@ from scenarios.workload import Submission
 from scenarios.workload.auction_book import Books
 
 _MISSED: Final = TOO_LATE | {"expired"}
+"""The outcomes of a step or deal that missed its deadline."""
 
 
 class Causes:
@@ -100,16 +104,16 @@ class Causes:
         self.differences: Final[list[tuple[Pair, Cause]]] = []
         """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
         self._missed: Final = defaultdict[str, list[tuple[Pair, Cause]]](list)
-        """By auction or offer: the steps that took effect only without faults."""
+        """Auction or offer -> its steps that took effect only without faults, with their causes."""
         self._participants: Final = defaultdict[Key, set[str]](set)
-        """For an account's share in a sale: the accounts that its bids or orders name."""
+        """The key of an account's share in a sale -> the accounts that its bids or orders name."""
         assert context.genesis is not None, "a run with assets has a genesis"
         self._books: Final = Books(context.genesis)
         self._revocations: Final[dict[tuple[str, str], Cause]] = {}
         """The faults that ended a licence, by its holder and its new state."""
         for request, receipt in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
-            keys = [("account", it.account) for it in receipt.postings]
+            keys = [("account", posting.account) for posting in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
             cause = Cause("fault", request.sender, receipt.type)
             self._note(keys, cause)
@@ -150,18 +154,18 @@ class Causes:
         self._delays.trace(self.pairs)
 
     def of_change(self, index: int | None, accounts: Iterable[str] = ()) -> Cause | None:
-        """The root cause if the step at ``index`` of the plan, or its trade or queued payment, has
-        another outcome than without faults; otherwise None. In a sale, that of ``accounts``."""
+        """The root cause if the step at ``index`` of the plan, or its deal, has another outcome
+        than without faults; otherwise None. Causes specific to ``accounts`` take precedence."""
         if (step := self._steps.get(index)) is None:
             return None
         part = joint(self._delays.parts.get((step.key, account)) for account in accounts)
         return part or self._first_causes.get(step.deal)
 
     def of_delay(self, index: int | None, due_us: int | None = None) -> Cause | None:
-        """The reason why that step or its deal came later than without faults, or had not come by
-        ``due_us``; None if it was not late."""
+        """The reason why the step at ``index`` of the plan, or its deal, came later than without
+        faults, or had not come by ``due_us``; None if it was not late."""
         step = self._steps.get(index)
-        late = [it for it in self._deals[step.deal] if it.is_late] if step else []
+        late = [pair for pair in self._deals[step.deal] if pair.is_late] if step else []
         return self._delays.root(late[-1], due_us or NEVER) if late else None
 
     def of_unsold(self, auction: str) -> Cause | None:
@@ -189,34 +193,38 @@ class Causes:
         effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
         for request, receipt in self._run.foreign:
             cause = Cause("fault", request.sender, receipt.type)
-            for it in receipt.postings:
-                effects[it.account, it.asset][cause] += it.delta
+            for posting in receipt.postings:
+                effects[posting.account, posting.asset][cause] += posting.delta
         for pair, whole in self.differences:
             one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
             for sign, postings in ((-1, one - other), (1, other - one)):
-                for it in postings.elements():
-                    own = self._delays.parts.get((pair.key, it.account), whole)
-                    key = it.account, it.asset, own.kind, own.outage and own.outage.from_us
+                for posting in postings.elements():
+                    own = self._delays.parts.get((pair.key, posting.account), whole)
+                    key = (
+                        posting.account,
+                        posting.asset,
+                        own.kind,
+                        own.outage and own.outage.from_us,
+                    )
                     is_shared = own.outage and own.kind != "absent"
                     cause = in_outage.setdefault(key, own) if is_shared else own
-                    effects[it.account, it.asset][cause] += sign * it.delta
-        return {
-            holding: tuple(
-                it for it, _ in sorted(found.items(), key=lambda it: -abs(it[1]))[:MAX_CAUSES]
-            )
-            for holding, found in effects.items()
-        }
+                    effects[posting.account, posting.asset][cause] += sign * posting.delta
+        causes_by_holding = {}
+        for holding, amounts in effects.items():
+            ranked = sorted(amounts.items(), key=lambda effect: -abs(effect[1]))
+            causes_by_holding[holding] = tuple(cause for cause, _ in ranked[:MAX_CAUSES])
+        return causes_by_holding
 
     @cached_property
     def _steps(self) -> dict[int | None, Pair]:
-        return {it.row.step: it for it in self.pairs if it.row and not it.is_deal}
+        return {pair.row.step: pair for pair in self.pairs if pair.row and not pair.is_deal}
 
     @cached_property
     def _deals(self) -> dict[Key, list[Pair]]:
-        found = defaultdict(list)
+        by_deal = defaultdict(list)
         for pair in self.pairs:
-            found[pair.deal].append(pair)
-        return found
+            by_deal[pair.deal].append(pair)
+        return by_deal
 
     @cached_property
     def _first_causes(self) -> dict[Key, Cause]:
@@ -257,8 +265,8 @@ class Causes:
                 self._participants[share].update(name for kind, name in keys if kind == "account")
 
     def _parts(self, pair: Pair) -> dict[str, Cause]:
-        """For a step that settles a sale in both runs: by account, the absent parties because of
-        which a participant lost its part, for lack of its bid or of its money."""
+        """Finds the participants that lost their part of a sale which ``pair`` settles in both
+        runs. Maps their accounts to the absent parties whose bid or money was missing."""
         if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
             return {}
         kept, lost = set(pair.disturbed.postings), defaultdict[str, list[Posting]](list)
@@ -276,7 +284,8 @@ class Causes:
         return parts
 
     def _parts_of_holders(self, pair: Pair, owner: Callable[[str], str]) -> dict[str, Cause]:
-        """For a coupon or redemption that is paid in both runs: the cause by holder's account."""
+        """Maps holders' accounts to the cause of their changed coupon or redemption, if ``pair``
+        pays one with the same result code in both runs."""
         body, parts = body_of(pair.step), dict[str, Cause]()
         if isinstance(body, CouponPay | Redeem) and pair.undisturbed.code == pair.disturbed.code:
             for change in relations.net_difference(pair):
@@ -290,7 +299,9 @@ class Causes:
 
     def _inherited(self, keys: Iterable[Key]) -> Cause | None:
         """The cause of the latest earlier difference on one of ``keys``."""
-        latest = max(filter(None, map(self._changed.get, keys)), key=lambda it: it[0], default=None)
+        latest = max(
+            filter(None, map(self._changed.get, keys)), key=lambda change: change[0], default=None
+        )
         return latest and latest[1]
 
     def _own_cause(self, pair: Pair) -> Cause | None:
@@ -310,10 +321,14 @@ class Causes:
         code = pair.disturbed.code
         if pair.row is None:
             return _cause("fault", pair)
-        if found := self._inherited([pair.deal]) or self._wrong_clock(pair) or self._move(pair):
-            return found
-        if found := self._missing_registration(pair.row):
-            return found
+        if (
+            explanation := self._inherited([pair.deal])
+            or self._wrong_clock(pair)
+            or self._move(pair)
+        ):
+            return explanation
+        if explanation := self._missing_registration(pair.row):
+            return explanation
         if not code and (overdue := self._overdue_before(pair)):
             return _cause("deadline", overdue, self._delays.root(overdue))
         if code == E_LICENCE:  # only the refusal names the custodian of an investor
@@ -334,16 +349,17 @@ class Causes:
         until_us = close.disturbed.at_us if close else self._deadline_us(pair)
         root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
-            found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
-            found = found or self._through(pair, relations.holders(pair, self._limited))
+            explanation = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
+            explanation = explanation or self._through(pair, relations.holders(pair, self._limited))
         kind: Kind = "race" if close else "deadline" if code or is_given_up else "unfinished"
-        cause = found or _cause(kind, pair, root)
+        cause = explanation or _cause(kind, pair, root)
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
             return Cause(cause.kind, cause.party, cause.type, is_faked=True)
         return cause
 
     def _move(self, pair: Pair) -> Cause | None:
-        """The move that came before a step which used an old account, and why that was so late."""
+        """The cause if a step used an investor's old account because a change of custodian overtook
+        it. Includes the reason for the step's delay."""
         move = self._roots.overtakes.of_steps.get(pair.key[0])
         if move is None:
             return None
@@ -380,9 +396,12 @@ class Causes:
 
     @cached_property
     def _closes(self) -> dict[Key, Pair]:
-        closes = (it for it in self.pairs if it.step.type in ("AUCTION_CLOSE", "OFFER_CLOSE"))
+        closes = (pair for pair in self.pairs if pair.step.type in ("AUCTION_CLOSE", "OFFER_CLOSE"))
         return {
-            key: it for it in closes if it.disturbed.succeeded for key in relations.sale_of(it.step)
+            key: close
+            for close in closes
+            if close.disturbed.succeeded
+            for key in relations.sale_of(close.step)
         }
 
     def _end_of_bidding_us(self, pair: Pair) -> int:
@@ -394,7 +413,7 @@ class Causes:
 
     def _deadline_us(self, pair: Pair) -> int:
         """The deadline of a step's trade or queued payment; ``NEVER`` if it has none."""
-        return min(it.deadline_us for it in self._deals[pair.deal])
+        return min(member.deadline_us for member in self._deals[pair.deal])
 
     def _wrong_clock(self, pair: Pair) -> Cause | None:
         """The leader's clock, if the ledger's time was on the wrong side of a deadline."""
@@ -412,11 +431,11 @@ class Causes:
 
     def _cause_elsewhere(self, pair: Pair) -> Cause:
         """The cause of a difference that other steps explain, or else the root of its delay."""
-        found = self._lack_of_funds(pair)
+        cause = self._lack_of_funds(pair)
         for keys in relations.circles(pair, self._limited):
-            found = found or self._through(pair, keys)
+            cause = cause or self._through(pair, keys)
         root = self._delays.root(pair) if pair.is_late else None
-        return found or self._redated_delivery(pair) or root or _cause("unknown", pair)
+        return cause or self._redated_delivery(pair) or root or _cause("unknown", pair)
 
     def _redated_delivery(self, pair: Pair) -> Cause | None:
         """The reason why an earlier delivery on a step's accounts fell on another day, or under
@@ -432,7 +451,8 @@ class Causes:
 
     @cached_property
     def _deliveries(self) -> dict[Key, list[tuple[Pair, str]]]:
-        """By account: the steps that brought it a limited series, each with that series."""
+        """Account -> the steps that brought it a series with holder limits, each with that
+        series."""
         deliveries = defaultdict(list)
         for pair in self.pairs:
             for posting in pair.disturbed.postings:
@@ -465,8 +485,8 @@ class Causes:
     def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
         """The cause of a related step's changing places with this one: a leader, the absence or
         shortfall that delayed the slower of the two, or else a race. None if no such step did."""
-        swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
-        swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
+        swaps = [(slow, pair) for slow in index.fell_behind(pair, needs.missing)]
+        swaps += [(pair, fast) for fast in index.got_ahead(pair, needs.extra)]
         return self._cause_of_swaps(pair, swaps)
 
     def _cause_of_swaps(self, pair: Pair, swaps: list[tuple[Pair, Pair]]) -> Cause | None:
@@ -474,7 +494,7 @@ class Causes:
         if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
             return leader
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
-        root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
+        root = max(filter(None, roots), key=lambda cause: cause.kind == "absent", default=None)
         return _cause("race", pair, root) if swaps else None
 
 

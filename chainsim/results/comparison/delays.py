@@ -1,9 +1,11 @@
-"""Finds the root of a delay against the run without faults: an outage, or absent parties.
+"""Finds the root cause of a delay against the run without faults: an outage, or absent parties.
+
+``causes`` asks this for each late *step* (a planned transaction) or *deal* (a trade or queued
+payment). A ``Pair`` has its outcomes without faults (*undisturbed*) and with them (*disturbed*).
 
 A step needs its own sender, the other steps of its deal, the opening of its day and of an account
-that a move fills, and any step for which the dispatcher deferred it.
-A payment or trade also needs its money (``funds``), and so whatever the steps that should have
-brought that money need.
+that a *move* (a change of custodian) fills, and any step that it was held back for. A payment or
+trade also needs its money (``funds``), and so whatever the steps that should have brought it need.
 
 Time after a step's deadline or due time, or after an auction's ``closes_at``, doesn't count as
 delay. A party is not named if it was away for only a part of the wait, and another party was absent
@@ -50,9 +52,9 @@ class Delays:
         self._funds: Final = Funds(pairs, context.opening)
         self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
         self._outages: Final = requests.service.of_network.outages()
-        self._openings: Final = [it for it in requests.planned if it.type == "DAY_OPEN"]
+        self._openings: Final = [row for row in requests.planned if row.type == "DAY_OPEN"]
         self._new_accounts: Final[dict[str, RequestRow]] = {}
-        """By account: the step of a move that is the first to open it."""
+        """Account -> the first step of a move that opens it."""
         for row in requests.planned:
             if row.plan and row.plan.lane:
                 self._new_accounts.setdefault(row.plan.lane.accounts[-1], row)
@@ -62,18 +64,21 @@ class Delays:
         self._late_steps: Final = defaultdict[object, list[Pair]](list)
         """The late steps by their deal, and by the time of their block without faults."""
         for pair in pairs:
-            for key in (pair.deal, pair.undisturbed.at_us) * (pair.is_late and not pair.is_deal):
-                self._late_steps[key].append(pair)
+            if pair.is_late and not pair.is_deal:
+                self._late_steps[pair.deal].append(pair)
+                self._late_steps[pair.undisturbed.at_us].append(pair)
         self.known: Final[dict[tuple[int | None, bool], Cause | None]] = {}
         """The causes that a pair passes on to those that need its money, by its ``key``."""
         self.parts: Final[dict[tuple[tuple[int | None, bool], str], Cause]] = {}
-        """For a sale, coupon or redemption: the causes of single parties' parts, by account."""
+        """(Pair's key, account) -> the cause for that account's part of a sale or payout."""
         self._fates: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
         self._deals: Final = {pair.row.step: pair.deal for pair in pairs if pair.row}
 
     def trace(self, pairs: Iterable[Pair]) -> None:
         """Add the late deals to ``known``, each after those that funded it without faults."""
-        deals = (it for it in pairs if it.is_deal and it.is_late and not self.known.get(it.key))
+        deals = (
+            pair for pair in pairs if pair.is_deal and pair.is_late and not self.known.get(pair.key)
+        )
         for deal in sorted(deals, key=attrgetter("undisturbed.position")):
             self.known[deal.key] = self.root(deal, deal.deadline_us)
 
@@ -89,12 +94,13 @@ class Delays:
             needed_us = (pair.disturbed.at_us or NEVER) - self._late_us * pair.is_late
             lacked = self.of_funds(postings, min(until_us, needed_us))
             return joint((self._of_step(pair, until_us), lacked))
+        # ``triggers`` are the late steps of the block in which the deal ended without faults.
         own, triggers = self._late_steps[pair.deal], self._late_steps[pair.undisturbed.at_us]
         return (
             joint((self._of_missing(own, until_us), self.of_funds(postings, until_us)))
             or self._of_missing(triggers, until_us)
             or self.of_funds(postings, until_us, at_least=1)  # it may be behind a larger one
-            or joint(self._of_step(it, until_us) for it in own if pair.disturbed.succeeded)
+            or joint(self._of_step(step, until_us) for step in own if pair.disturbed.succeeded)
         )
 
     def of_funds(
@@ -120,14 +126,17 @@ class Delays:
         return joint(causes)
 
     def _of_missing(self, steps: Iterable[Pair], until_us: int) -> Cause | None:
-        missing = (it for it in steps if (it.disturbed.at_us or NEVER) >= until_us)
-        return next(filter(None, (self._of_step(it, until_us) for it in missing)), None)
+        missing = (step for step in steps if (step.disturbed.at_us or NEVER) >= until_us)
+        return next(filter(None, (self._of_step(step, until_us) for step in missing)), None)
 
     def _of_step(self, step: Pair, until_us: int) -> Cause | None:
         if (row := step.row) is None:
             return None
         until_us = min(until_us, step.disturbed.at_us or NEVER)
-        needed = [row, *(it.row for it in self._late_steps[step.deal] if it.row and it is not step)]
+        needed = [
+            row,
+            *(pair.row for pair in self._late_steps[step.deal] if pair.row and pair is not step),
+        ]
         cause = self._impairment(needed, step.undisturbed.at_us or row.due_us, until_us)
         origin = self._origin(row)
         ended_us = min(until_us, origin.final_us or NEVER)
@@ -136,7 +145,7 @@ class Delays:
             needed = [origin]
             if origin.offered_us is None:  # It only waited for its own deal, which then failed.
                 needed += (
-                    it.row for it in self._late_steps[self._deals.get(origin.step)] if it.row
+                    pair.row for pair in self._late_steps[self._deals.get(origin.step)] if pair.row
                 )
             cause = self._impairment(needed, origin.due_us, ended_us)
         if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
@@ -152,12 +161,14 @@ class Delays:
         if censored := joint(self._censored(row, from_us, until_us) for row in rows):
             return censored
         absent, away = self._absent(rows, from_us, until_us)
-        absent_us, outage_us = (it.within(from_us, until_us) for it in (away, self._unserved))
+        absent_us, outage_us = (spans.within(from_us, until_us) for spans in (away, self._unserved))
         served_us = until_us - from_us - outage_us
         first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
         outages = self._outages[
             first : bisect_left(self._outages, until_us, key=attrgetter("from_us"))
         ]
+        # Absent senders get the blame if they were away for longer than the network was down, and
+        # for at least half as long as it served.
         if absent and absent_us > outage_us and 2 * absent_us >= served_us:
             last = outages[-1] if outages and outages[-1].from_us > min(away)[0] else None
             lost_us = (~away).within(last.from_us, min(until_us, last.until_us)) if last else 0
@@ -167,11 +178,15 @@ class Delays:
             return absent
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
             return None
-        longest = max(outages, key=lambda it: min(it.until_us, until_us) - max(it.from_us, from_us))
+        longest = max(
+            outages,
+            key=lambda outage: min(outage.until_us, until_us) - max(outage.from_us, from_us),
+        )
         return Cause("outage", outage=longest.cause_between(from_us, until_us))
 
     def _awaited(self, row: RequestRow) -> Iterator[RequestRow]:
-        """Of the steps that held this one, those that the dispatcher never goes on without."""
+        """Yields the earlier steps that ``row`` could not be sent without: the opening of its day,
+        and the step of an absent client that it waited for."""
         if row.step is None or row.waited_for is None:
             return
         if days := bisect_left(self._openings, row.step, key=attrgetter("step")):
@@ -193,16 +208,23 @@ class Delays:
     def _absent(
         self, rows: Iterable[RequestRow], from_us: int, until_us: int
     ) -> tuple[Cause | None, Spans]:
-        """The senders that prolonged a wait, and the time that they took: each that was away from
-        when its step was due until the last one returned, or while none of those was."""
-        absences = [(row, it) for row in rows if (it := self._away(row).between(from_us, until_us))]
+        """Finds the absent senders that prolonged a wait, and the spans of their absence.
+
+        A sender counts if it was away from when its step was due until about when the last sender
+        returned, or if it was away for a noticeable time that no other one covers.
+        """
+        absences = [
+            (row, spans) for row in rows if (spans := self._away(row).between(from_us, until_us))
+        ]
         last_us = max((max(spans)[1] for _, spans in absences), default=0) - self._late_us
 
         def suffices(row: RequestRow, spans: Spans) -> bool:
             return max(from_us, row.due_us) in spans and max(spans)[1] >= last_us
 
         causes, covered = list[Cause](), Spans()
-        for row, spans in sorted(absences, key=lambda it: (not suffices(*it), -max(it[1])[1])):
+        for row, spans in sorted(
+            absences, key=lambda absence: (not suffices(*absence), -max(absence[1])[1])
+        ):
             alone_us = (spans & ~covered).within(from_us, until_us)
             if row.plan and (not causes or suffices(row, spans) or alone_us > self._late_us):
                 entry_nodes = self._failed_entry_nodes(row.client, spans) or UNSET
@@ -217,7 +239,9 @@ class Delays:
         absences = self._requests.absences.get(client, ())
         first = bisect_right(absences, min(away)[0], key=attrgetter("until_us"))
         during = absences[first : bisect_left(absences, max(away)[1], key=attrgetter("from_us"))]
-        longest = max(during, key=lambda it: away.within(it.from_us, it.until_us), default=None)
+        longest = max(
+            during, key=lambda absence: away.within(absence.from_us, absence.until_us), default=None
+        )
         return longest.entry_nodes if longest else ()
 
     def _away(self, row: RequestRow) -> Spans:
@@ -236,7 +260,8 @@ class Delays:
         return replace(cause, by_coalition=True) if censor in self._censorship.allied else cause
 
     def _origin(self, row: RequestRow) -> RequestRow:
-        """Follows the steps that each waited for most of its time, to one that was slow itself."""
+        """Follows the chain of steps that mostly waited for an earlier one, and returns the step at
+        its start, which was slow itself."""
         path, end_us = set(), self._requests.end_us
         while row.step not in self._origins and row.step not in path:
             path.add(row.step)

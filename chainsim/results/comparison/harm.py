@@ -1,5 +1,4 @@
-"""Finds the part of each late or failed row that is due to the faults, by comparing businesses.
-
+"""Finds how much of each late or failed settlement (a *row*) is due to the faults.
 A business is an auction or offer, a coupon or redemption, or else a single row. Its harm is what it
 settles less, or less on time, than without faults, whichever rows make that up. A sale is measured
 in face value, so that a worse price is no harm.

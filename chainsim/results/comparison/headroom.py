@@ -1,4 +1,9 @@
-"""Finds the purchases that took each other's place under a limit on a series' holders."""
+"""Finds the purchases that took each other's place under a limit on a bond series' holders.
+
+*Headroom* is what such a limit still allows. If there is room for one more purchase, a fault that
+delays buyer A lets buyer B have it: B is the winner, and A the loser. ``causes`` uses this to
+explain why both deals differ from the run without faults.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,8 @@ class Purchase(NamedTuple):
     """The steps of the deal, and last the deal itself if it is a trade."""
     delivery: Outcome
     stop: Outcome
-    """In the other run: its refusal at a limit, or the match after which it kept waiting."""
+    """The purchase's outcome in the run that did not deliver: its refusal at a limit, or the match
+    after which it kept waiting."""
 
     @property
     def is_refused(self) -> bool:
@@ -75,7 +81,9 @@ def rivals(
         purchases.sort(key=attrgetter("delivery.position"))
     for loser in losers:
         purchases = winners[loser.series]
-        count = bisect_left(purchases, True, key=lambda it: not loser.is_stopped_after(it.delivery))
+        count = bisect_left(
+            purchases, True, key=lambda rival: not loser.is_stopped_after(rival.delivery)
+        )
         if not count:
             continue
         winner = purchases[count - 1]

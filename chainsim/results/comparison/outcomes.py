@@ -1,4 +1,9 @@
-"""Reads from a run's chain what became of each step of the plan, and the balances at the end."""
+"""Reads from a run's chain what became of each planned transaction, and how balances changed.
+
+A planned transaction is a *step*. Some steps open a *deal*, a trade or queued payment that ends
+later; its *fate* is to be settled, cancelled or expired. ``pairs`` compares the ``Outcomes`` of a
+run with those of the same run without faults.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,7 @@ FATES: Final = {
 }
 """The receipt types that end a trade or a queued payment."""
 NEVER: Final = 1 << 62
+"""A time or position later than any real one."""
 
 Deal = tuple[str, str]
 """("dvp" or "payment", its id on the ledger)."""
@@ -76,7 +82,8 @@ class Outcomes:
         self._time = LedgerTime()
         rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
         self._clean_up: Final = {row.digest for row in requests.rows if row.cleans_up is not None}
-        """The requests that follow from a verb's failure, and so cause no difference themselves."""
+        """The requests that tidy up after a failed verb (a planned action), and so cause no
+        difference themselves."""
         for block in chain:
             self._read(block, rows)
 
@@ -90,15 +97,17 @@ class Outcomes:
 
     def _read(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
         requests = block.batch.requests
-        known = [row.batch for it in requests if (row := rows.get(it.digest)) and row.batch]
-        at_us = max((it.executed_us or 0 for it in known), default=block.header.time_us)
+        known = [
+            row.batch for request in requests if (row := rows.get(request.digest)) and row.batch
+        ]
+        at_us = max((batch.executed_us or 0 for batch in known), default=block.header.time_us)
         if block.header.time_us > self._time.time_us:
-            proposed_us = max((it.proposed_us or at_us for it in known), default=at_us)
+            proposed_us = max((batch.proposed_us or at_us for batch in known), default=at_us)
             self._time = LedgerTime(block.header.time_us, proposed_us)
         for receipt in all_receipts(block):
             self._position += 1
-            for it in receipt.postings:
-                self.moved[it.account, it.asset, it.partition] += it.delta
+            for posting in receipt.postings:
+                self.moved[posting.account, posting.asset, posting.partition] += posting.delta
             outcome = Outcome(
                 receipt.code,
                 receipt.postings,
@@ -143,7 +152,10 @@ class Outcomes:
                         (order.source, -order.amount.amount),
                         (order.target, order.amount.amount),
                     )
-                    postings = tuple(Posting(it, order.amount.asset, "free", n) for it, n in sides)
+                    postings = tuple(
+                        Posting(account, order.amount.asset, "free", delta)
+                        for account, delta in sides
+                    )
                 self._fates[deal] = outcome._replace(
                     code=FATES[receipt.type], postings=postings, by_ledger=request is None
                 )

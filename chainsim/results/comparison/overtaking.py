@@ -1,4 +1,9 @@
-"""Finds the related steps that two runs of one plan executed in a different order."""
+"""Finds the related transactions that two runs of one plan executed in a different order.
+
+A ``Pair`` holds the outcomes of one planned transaction (a *step*) or trade without faults
+(*undisturbed*) and with them (*disturbed*). Pairs are related if they share a *key*, such as an
+account. The ``swapped_by_`` functions decide whether a Byzantine leader caused a swap.
+"""
 
 from __future__ import annotations
 
@@ -44,20 +49,21 @@ class Overtaking:
     def fell_behind(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
         """Pairs that precede ``pair`` only in the run without faults; at most one for each key."""
         slowest = (
-            it.last[count - 1]
-            for it in self._on(keys)
-            if (count := bisect_left(it.positions, pair.undisturbed.position))
+            sequence.last[count - 1]
+            for sequence in self._on(keys)
+            if (count := bisect_left(sequence.positions, pair.undisturbed.position))
         )
-        return [it for it in slowest if _DISTURBED(it) > _DISTURBED(pair)]
+        return [other for other in slowest if _DISTURBED(other) > _DISTURBED(pair)]
 
     def got_ahead(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
         """Pairs that precede ``pair`` only in the run with faults; at most one for each key."""
         fastest = (
-            it.first[count]
-            for it in self._on(keys)
-            if (count := bisect_right(it.positions, pair.undisturbed.position)) < len(it.first)
+            sequence.first[count]
+            for sequence in self._on(keys)
+            if (count := bisect_right(sequence.positions, pair.undisturbed.position))
+            < len(sequence.first)
         )
-        return [it for it in fastest if _DISTURBED(it) < _DISTURBED(pair)]
+        return [other for other in fastest if _DISTURBED(other) < _DISTURBED(pair)]
 
     def _on(self, keys: Iterable[Key]) -> list[_Sequence]:
         return [self._sequences[key] for key in keys if key in self._sequences]
@@ -85,7 +91,7 @@ def swapped_by_split(
         fault = by_index.get(period.index)
         if not (isinstance(fault, ByzantineFault) and fault.behaviour == SpendTwice.NAME):
             continue
-        if not all(fault.selects(it.step.party, it.step.type) for it in (slow, fast)):
+        if not all(fault.selects(pair.step.party, pair.step.type) for pair in (slow, fast)):
             continue
         leader = history.leader_before(proposed_us + 1)
         for deeds in period.deeds or ():

@@ -1,4 +1,8 @@
-"""Matches the steps and deals of a run with those of the same run without faults."""
+"""Matches the steps and deals of a run with those of the same run without faults.
+
+A *step* is a planned transaction, and a *deal* a trade or queued payment that a step opens. The run
+without faults is called *undisturbed*. A step's ``Place`` says which deal and accounts it concerns.
+"""
 
 from __future__ import annotations
 
@@ -65,9 +69,13 @@ def pairs(
     for row in reversed(one.requests.planned):
         if step := row.plan:
             unmatched[step.at_us, step.party, step.operation].append(row)
-    places = [it or _unordered(row) for row, it in zip(other.requests.planned, places, strict=True)]
-    found: list[tuple[int, Pair]] = []
-    last_steps = {it.subjects.deal: n for n, it in enumerate(places) if it and it.subjects}
+    places = [
+        place or _unordered(row) for row, place in zip(other.requests.planned, places, strict=True)
+    ]
+    indexed_pairs: list[tuple[int, Pair]] = []
+    last_steps = {
+        place.subjects.deal: index for index, place in enumerate(places) if place and place.subjects
+    }
     for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
         if (step := row.plan) is None or step.fault is not None:
             continue
@@ -75,18 +83,20 @@ def pairs(
         twins = unmatched[intended.at_us, intended.party, intended.operation]
         twin = twins.pop() if twins else None
         results = one.of_step(twin), other.of_step(row)
-        found.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))
+        indexed_pairs.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))
         fates = one.of_deal(twin), other.of_deal(row)
         if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
             deal = place and place.subjects and place.subjects.deal
             last = last_steps[deal] if deal else index
-            found.append((last, Pair(step, place, row, *fates, _is_late(*fates, late_us), True)))
-    found.sort(key=lambda item: (item[0], item[1].is_deal))
+            indexed_pairs.append(
+                (last, Pair(step, place, row, *fates, _is_late(*fates, late_us), True))
+            )
+    indexed_pairs.sort(key=lambda item: (item[0], item[1].is_deal))
     missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
     only_undisturbed = [
         Pair(step, None, None, one.of_step(row), Outcome(), True) for step, row in missing
     ]
-    return [*only_undisturbed, *(pair for _, pair in found)]
+    return [*only_undisturbed, *(pair for _, pair in indexed_pairs)]
 
 
 def _is_late(one: Outcome, other: Outcome, late_us: int) -> bool:
@@ -97,7 +107,8 @@ def _is_late(one: Outcome, other: Outcome, late_us: int) -> bool:
 
 
 def _unordered(row: RequestRow) -> Place | None:
-    """A place that names the deal of a step without an order; None for steps outside deals."""
+    """Makes a ``Place`` that names the deal of a step which has no place in the plan's order; None
+    for steps outside deals."""
     if row.plan is None or not row.plan.type.startswith(("DVP_", "PAYMENT_", "BID_")):
         return None
     return Place(0, subjects_of(row.plan.party, body_of(row.plan)))

@@ -1,4 +1,10 @@
-"""The keys by which one step's outcome can explain another's: funds, deals, names and accounts."""
+"""Says which planned transactions (*steps*) can explain each other's outcomes.
+
+Steps are related through *keys*, pairs of a kind and a name such as ``("account", "bank-a/cash")``.
+If a step ends otherwise with faults (*disturbed*) than without (*undisturbed*), ``causes`` looks
+for an earlier difference on one of the keys that it depends on. A *deal* is a trade or queued
+payment.
+"""
 
 from __future__ import annotations
 
@@ -27,17 +33,18 @@ class Needs(NamedTuple):
     """The keys of the other steps that can explain why a step's outcome differs."""
 
     missing: list[Key]
-    """A step on one of these explains it by coming after it only in the run with faults."""
+    """Keys of steps that explain the difference if the faults made them come too late for it."""
     extra: list[Key]
-    """A step on one of these explains it by coming before it only there, or by differing."""
+    """Keys of steps that explain it if the faults made them come first, or changed their
+    outcome."""
 
 
 def net_funds(postings: Iterable[Posting]) -> Counter[BalanceKey]:
     """The change that ``postings`` make to each free balance."""
     net = Counter[BalanceKey]()
-    for it in postings:
-        if it.partition == "free":
-            net[it.account, it.asset, it.partition] += it.delta
+    for posting in postings:
+        if posting.partition == "free":
+            net[posting.account, posting.asset, posting.partition] += posting.delta
     return net
 
 
@@ -54,7 +61,7 @@ def holding(party: str, asset: str) -> Key:
 
 
 def net_difference(pair: Pair) -> list[Posting]:
-    """By how much more than without faults a step changed each balance."""
+    """The postings of a step with faults minus those without, netted for each balance."""
     net = Counter[BalanceKey]()
     for sign, outcome in ((-1, pair.undisturbed), (1, pair.disturbed)):
         for posting in outcome.postings:
@@ -71,7 +78,9 @@ def funds_needed(pair: Pair) -> Needs:
     """The credits and debits that can explain why a step was funded in only one of the runs."""
     one, other = pair.undisturbed, pair.disturbed
     holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
-    credits_, debits = ([(direction, it) for it in holdings] for direction in ("more", "less"))
+    credits_, debits = (
+        [(direction, balance) for balance in holdings] for direction in ("more", "less")
+    )
     if one.succeeded and other.code in _UNFUNDED:
         return Needs(credits_, debits)
     return Needs(debits, credits_) if other.succeeded and one.code in _UNFUNDED else Needs([], [])
@@ -91,7 +100,9 @@ def named(pair: Pair) -> list[Key]:
 def accounts(pair: Pair) -> list[Key]:
     """The keys of the accounts whose postings differ, or else of those that the step names."""
     one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
-    names = sorted({it.account for it in one ^ other}) or remedies.names_of(pair.step, pair.place)
+    names = sorted({posting.account for posting in one ^ other}) or remedies.names_of(
+        pair.step, pair.place
+    )
     return [("account", name) for name in names]
 
 
@@ -114,8 +125,8 @@ def _assets(pair: Pair) -> list[str]:
 
 
 def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
-    """For a step that takes whatever is there, as a redemption does: the keys of the changes in
-    holdings of limited series that would explain its other amounts."""
+    """The keys of the changed holdings of limited series that could explain the amounts of a step
+    which takes a whole balance, as a redemption does."""
     if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
         return []
     undisturbed, disturbed = (
@@ -128,14 +139,18 @@ def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
 def _unlicensed(pair: Pair) -> list[Key]:
     """The keys of the firms for whose licence a step was refused, in either run. Only the refusal
     names the custodian of an investor."""
-    refusals = (details.parse(it.detail) for it in (pair.undisturbed, pair.disturbed))
-    return [("name", it.fields.name) for it in refusals if it and it.template is details.NO_LICENCE]
+    refusals = (details.parse(outcome.detail) for outcome in (pair.undisturbed, pair.disturbed))
+    return [
+        ("name", refusal.fields.name)
+        for refusal in refusals
+        if refusal and refusal.template is details.NO_LICENCE
+    ]
 
 
 def circles(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
     yield _unlicensed(pair)
-    yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
+    yield shares(pair.step, [("account", posting.account) for posting in pair.undisturbed.postings])
     yield from (sale_of(pair.step), _holdings_taken(pair, limited))
     yield from (named(pair), holders(pair, limited), accounts(pair), _OF_ALL)
 
@@ -154,7 +169,7 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
         # Like a limit, it also stops the steps that name only their deal.
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
-    own = [("account", it) for it in subjects.accounts] if subjects else []
+    own = [("account", account) for account in subjects.accounts] if subjects else []
     return [*remedies.provided(step, Place(0, subjects)), *own, *sale_of(step)]
 
 

@@ -1,4 +1,8 @@
-"""Compares a run with the same run without faults, by receipt, by balance and by party."""
+"""Compares a run with the same run without faults, by receipt, by balance and by party.
+
+The run with faults is called *disturbed*, and the other *undisturbed*. ``compare`` returns the
+``Changes`` that the run's summary shows, with at most ``MAX_ROWS`` rows in each list.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,7 @@ def compare(
         if undisturbed.moved[key] != disturbed.moved[key]
     ]
     costs = _costs(balances, join)
-    assets = {it.asset for it in costs} | {it.asset for it in balances}
+    assets = {cost.asset for cost in costs} | {balance.asset for balance in balances}
     races = [
         Race(
             series=winner.series,
@@ -58,8 +62,8 @@ def compare(
     ]
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
-        balances=_largest(balances, lambda it: (abs(it.disturbed - it.undisturbed), 0)),
-        costs=_largest(costs, lambda it: (abs(it.difference), it.delayed)),
+        balances=_largest(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
+        costs=_largest(costs, lambda cost: (abs(cost.difference), cost.delayed)),
         by_cause=dict(Counter(cause.kind for _, cause in differences).most_common()),
         balance_count=len(balances),
         cost_count=len(costs),
@@ -86,21 +90,21 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
 
 def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
     differences, delayed = Counter[Holding](), join.received_later
-    for it in balances:
-        differences[it.party, it.asset] += it.disturbed - it.undisturbed
+    for balance in balances:
+        differences[balance.party, balance.asset] += balance.disturbed - balance.undisturbed
     # Borrowed cash is no gain, and must not hide a loss.
     for (account, currency), debt in join.extra_credit.items():
         differences[join.table.owner(account), currency] -= debt
     return [
         Cost(
-            party=it[0],
-            asset=it[1],
-            difference=differences[it],
-            delayed=delayed[it],
-            longest_delay_us=join.longest_delays_us[it],
+            party=holding[0],
+            asset=holding[1],
+            difference=differences[holding],
+            delayed=delayed[holding],
+            longest_delay_us=join.longest_delays_us[holding],
         )
-        for it in sorted(differences.keys() | delayed.keys())
-        if differences[it] or delayed[it]
+        for holding in sorted(differences.keys() | delayed.keys())
+        if differences[holding] or delayed[holding]
     ]
 
 
@@ -112,4 +116,4 @@ def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tup
     for row in sorted(rows, key=size, reverse=True):
         counts[row.asset] += 1
         ranked.append((counts[row.asset], row))
-    return tuple(row for _, row in sorted(ranked, key=lambda it: it[0])[:MAX_ROWS])
+    return tuple(row for _, row in sorted(ranked, key=lambda entry: entry[0])[:MAX_ROWS])

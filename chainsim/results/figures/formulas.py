@@ -1,9 +1,11 @@
-"""The formula of each figure in ``scenarios.tables.metrics``; see also ``MONEY_FORMULAS``.
+"""The formula of each figure of a run, such as ``finality_p99`` or ``uptime_ppm``.
 
-A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
+``scenarios.tables.metrics`` declares the figures; those about money are in ``MONEY_FORMULAS``. A
+formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
 
-Every wait and delay counts from ``RequestRow.start_us``.
+Every wait and delay counts from ``RequestRow.start_us``. An *open* request has no result yet, an
+*obligation* is a payment that is owed, such as a coupon, and *ppm* means parts per million.
 ``tests/properties/test_exported_figures.py`` recomputes the figures from the exported tables.
 """
 
@@ -61,7 +63,8 @@ def measure_all(tables: Tables) -> dict[str, Measured]:
 
 def percentile(ordered: Sequence[int], percent: int) -> int:
     """The nearest-rank percentile: the smallest value that ``percent`` % don't exceed."""
-    return ordered[max(0, -(-len(ordered) * percent // 100) - 1)]
+    rank = -(-len(ordered) * percent // 100)  # rounded up
+    return ordered[max(0, rank - 1)]
 
 
 # Waits
@@ -77,6 +80,7 @@ def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int,
         return percentile(sorted(chain(ended, waits_us)), percent)
 
     value = including(so_far for so_far, _ in waiting)
+    # The value is exact if it would be the same even if the unfinished waits never ended.
     if not waiting or value == including(NEVER_US for _ in waiting):
         return value
     at_most = including(map(sum, waiting))
@@ -98,7 +102,8 @@ def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
 
 
 def _longest_wait(tables: Tables) -> Value:
-    """The longest wait of any business, including requests that will never get a result."""
+    """The longest wait of any request except for credit, even one that will never get a
+    result."""
     requests = tables.requests
     refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
     return _wait(100, tables, map(requests.wait_us, refused))
@@ -143,21 +148,26 @@ def _against_baseline(name: str, tables: Tables) -> Value:
     """The ratio, in ppm, of a workload's figure to the same figure in the run without faults."""
     if tables.baseline is None:
         return None
-    one, other = (FORMULAS[name](it.of_workload) for it in (tables, tables.baseline))
-    if one is None or isinstance(other, AtLeast) or not other:
+    actual, baseline = (FORMULAS[name](run.of_workload) for run in (tables, tables.baseline))
+    if actual is None or isinstance(baseline, AtLeast) or not baseline:
         return None
-    if isinstance(one, AtLeast):
-        return AtLeast(one.value * PPM // other, one.at_most and one.at_most * PPM // other)
-    return one * PPM // other
+    if isinstance(actual, AtLeast):
+        return AtLeast(
+            actual.value * PPM // baseline, actual.at_most and actual.at_most * PPM // baseline
+        )
+    return actual * PPM // baseline
 
 
 def _throughput_against_baseline(tables: Tables) -> Value:
-    """In real days, the planned transactions that were final on their day, against those of the run
-    without faults. A rate would leave out nights, so a longer outage could raise it."""
+    """The throughput relative to the run without faults, in ppm.
+
+    If days last 24 hours, this compares the numbers of planned transactions that became final on
+    their own day. A rate would leave out nights, so a longer outage could raise it.
+    """
     if tables.baseline is None or tables.value_date.day_us != CLOCK_DAY_US:
         return _against_baseline("throughput", tables)
     end_of_day = tables.settlements.clock.days.end_after
-    one, other = (
+    actual, baseline = (
         sum(
             (row.final_us or NEVER_US) < end_of_day(row.due_us)
             for row in run.requests.planned
@@ -165,7 +175,7 @@ def _throughput_against_baseline(tables: Tables) -> Value:
         )
         for run in (tables, tables.baseline)
     )
-    return min(PPM, one * PPM // other) if other else None
+    return min(PPM, actual * PPM // baseline) if baseline else None
 
 
 # Service
@@ -178,7 +188,9 @@ def _of_service(formula: Callable[[Service], Value]) -> Formula:
 
 def _share(*states: State) -> Formula:
     """Build a formula for the share of time spent in the given service states."""
-    return _of_service(lambda it: it.share_ppm(*states) if it.window_us(*states) else None)
+    return _of_service(
+        lambda service: service.share_ppm(*states) if service.window_us(*states) else None
+    )
 
 
 def _time_down(service: Service) -> Value:
@@ -204,13 +216,13 @@ def _longest_outage(service: Service) -> Value:
 
 def _late_coupon_days(tables: Tables) -> Value:
     days = late_coupon_days(tables.obligations, tables.value_date.day_us)
-    is_unpaid = any(it.kind == "coupon" and it.outcome == "unpaid" for it in tables.obligations)
+    is_unpaid = any(row.kind == "coupon" and row.outcome == "unpaid" for row in tables.obligations)
     return AtLeast(days) if is_unpaid else days
 
 
 def _longest_delay(tables: Tables) -> Value:
     """The longest delay of an obligation; a lower bound while another one is unpaid."""
-    delays_us = [it.delay_us for it in tables.obligations if it.delay_us is not None]
+    delays_us = [row.delay_us for row in tables.obligations if row.delay_us is not None]
     if not delays_us:
         return None
     return AtLeast(max(delays_us)) if _obligations(tables, "unpaid") else max(delays_us)
@@ -221,11 +233,9 @@ def _by_value_date(tables: Tables) -> Value:
     if not (total := counts.total + counts.waiting):
         return None
     share = PPM * counts.on_time // total
-    return (
-        AtLeast(share, PPM * (counts.on_time + counts.waiting) // total)
-        if counts.waiting
-        else share
-    )
+    if counts.waiting:
+        return AtLeast(share, PPM * (counts.on_time + counts.waiting) // total)
+    return share
 
 
 def _lowest_backing(tables: Tables) -> Value:
@@ -236,7 +246,9 @@ def _lowest_backing(tables: Tables) -> Value:
 
 def _findings(check: str, category: str, tables: Tables) -> Value:
     """The number of a check's findings in a category, or in all if that is empty."""
-    findings = (it for each in tables.checks if each.name == check for it in each.findings)
+    findings = (
+        finding for result in tables.checks if result.name == check for finding in result.findings
+    )
     return sum(category in ("", finding.category) for finding in findings)
 
 
@@ -250,14 +262,16 @@ def _delayed_obligations(tables: Tables) -> int:
 
 FORMULAS: Final[dict[str, Formula]] = {
     "transactions_offered": lambda t: len(t.requests.rows),
-    "transactions_submitted": lambda t: sum(it.sent_us is not None for it in t.requests.rows),
+    "transactions_submitted": lambda t: sum(row.sent_us is not None for row in t.requests.rows),
     "transactions_final": lambda t: len(t.requests.finalities_us),
     "transactions_failed": lambda t: t.codes.total() - t.codes["OK"] - t.codes["REPEAT"],
     "transactions_open": lambda t: len(t.requests.open),
     "transactions_never_sent": lambda t: sum(
-        t.requests.outcome(it) == "never-sent" for it in t.requests.open
+        t.requests.outcome(row) == "never-sent" for row in t.requests.open
     ),
-    "transactions_held": lambda t: sum(t.requests.outcome(it) == "held" for it in t.requests.open),
+    "transactions_held": lambda t: sum(
+        t.requests.outcome(row) == "held" for row in t.requests.open
+    ),
     "transactions_in_outages": lambda t: t.requests.in_outages(),
     "offered_rate": partial(_rate, attrgetter("due_us")),
     "sent_rate": partial(_rate, attrgetter("sent_us")),
@@ -278,13 +292,15 @@ FORMULAS: Final[dict[str, Formula]] = {
     "longest_wait": _longest_wait,
     "uptime_ppm": _share(*UP_STATES),
     "time_down": _of_service(_time_down),
-    "time_slow": _of_service(lambda it: it.time_us("saturated")),
-    "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),
+    "time_slow": _of_service(lambda service: service.time_us("saturated")),
+    "time_no_quorum": _of_service(lambda service: service.time_us("no-quorum")),
     "availability_ppm": _share("serving"),
     "longest_recovery": _of_service(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
     "final_by_value_date_ppm": _by_value_date,
-    "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
+    "payments_missed_close": lambda t: (
+        missed.count if (missed := t.value_date.missed_close) else None
+    ),
     "late_coupon_days": _late_coupon_days,
     "obligations_unpaid": lambda t: _obligations(t, "unpaid"),
     "obligations_failed": lambda t: _obligations(t, "failed"),
@@ -292,7 +308,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "obligations_delayed": _delayed_obligations,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
-        it.kind == "trade" and it.settled_us is not None for it in t.obligations
+        row.kind == "trade" and row.settled_us is not None for row in t.obligations
     ),
     "lowest_share_backed_ppm": _lowest_backing,
     "reverted_blocks": partial(_findings, "agreement", ""),

@@ -1,4 +1,9 @@
-"""Derives from an older release's summary what a present summary records itself."""
+"""Reconstructs, from the summary of a run by an older release, values that newer summaries store.
+
+This lets reports show old runs, though some values can only be marked as unknown. A *row* is one
+settlement, and its *twin* the same settlement in the run without faults. A ``Setback`` is a group
+of failed or late rows, and a ``Completion`` says whether settlement completed despite an outage.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,8 @@ from consensus.types import max_byzantine, quorum_size
 
 
 def recorded_completion(summary: RunSummary) -> Completion:
-    """The completion that a summary up to release 0.7.0 shows. It lists only the largest rows."""
+    """Judges the completion from a summary up to release 0.7.0, which lists only the largest
+    rows."""
     money = summary.money
     stopped = summary.service.spans(*OUTAGE_STATES)
     for row in money.details.worst:
@@ -48,7 +54,8 @@ def recorded_harm(money: Settlements) -> tuple[TotalHarm, ...]:
 
 
 def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
-    """The failed and late totals of a summary up to release 0.7.0, with what is certain of them."""
+    """Yields a ``Setback`` for each failed or late total in a summary up to release 0.7.0, split
+    into what the faults caused and what went wrong anyway."""
     money = summary.money
     causes = [plain_cause(cause) for cause in money.causes]
     is_one_kind = len({cause and (cause.kind, bool(cause.outage)) for cause in causes}) == 1
@@ -95,17 +102,25 @@ def _later_still(money: Settlements) -> Iterator[Setback]:
 
 
 def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) -> Setback:
-    """Add the business and the reason, if the summary's limited lists have all of the rows."""
+    """Adds the kinds of settlement and their common reason to a setback, if the summary's truncated
+    lists cover all of its rows."""
     details = money.details
     key = line.asset, part
     totals = [
-        t for t in details.totals if (t.currency or t.series, COLUMN_OF.get(t.outcome)) == key
+        total
+        for total in details.totals
+        if (total.currency or total.series, COLUMN_OF.get(total.outcome)) == key
     ]
     if sum(total.count for total in totals) != setback.count:
         return setback
     business = (
-        Business(t.kind, t.series, 1 if t.kind in COLLECTIVE else t.count, t.amount or 0)
-        for t in totals
+        Business(
+            total.kind,
+            total.series,
+            1 if total.kind in COLLECTIVE else total.count,
+            total.amount or 0,
+        )
+        for total in totals
     )
     minutes = max(total.late_minutes for total in totals)
     longest_us = minutes * details.day_us // MINUTES_PER_DAY
@@ -121,7 +136,7 @@ def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) ->
 
 
 def recorded_voters(summary: RunSummary) -> Voters:
-    """The voters of a run up to release 0.10.0, of which only the sets are known."""
+    """The voters of a run up to release 0.10.0, whose summary has only the validator sets."""
     first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
     ids = tuple(node.id for node in first)
     members = {0: ids}

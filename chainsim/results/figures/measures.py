@@ -1,4 +1,8 @@
-"""Converts a run's figures and tables into the structs of its summary."""
+"""Converts a run's figures and tables into the structs of its summary.
+
+A *figure* is one named number, such as ``finality_p99`` (see ``formulas``). The *tables* have a row
+for each request, settlement and period of service. ``RunResult.measures`` holds the ``Measures``.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +53,10 @@ class Measures:
 
     def fields(self, table: str) -> dict[str, Any]:
         """The figures that are declared as fields of a table of the summary, by field name."""
-        found = ((it.metric.field.rpartition("."), it.value) for it in self.figures.values())
-        return {name: value for (parent, _, name), value in found if parent == table}
+        by_path = (
+            (figure.metric.field.rpartition("."), figure.value) for figure in self.figures.values()
+        )
+        return {name: value for (parent, _, name), value in by_path if parent == table}
 
     @property
     def faults(self) -> tuple[FaultLine, ...]:
@@ -93,30 +99,36 @@ class Measures:
         """Offered, sent and final request rates, and what delayed requests."""
         requests = self.tables.requests
         delays: list[list[int]] = [[] for _ in REASONS]
-        for own in requests.by_client().values():
-            for row, parts in requests.parts(own):
+        for client_rows in requests.by_client().values():
+            for row, parts in requests.parts(client_rows):
                 if row.sent_us is not None or row.open:
+                    # The fifth part, the wait in the pool, counts only once the request is in a
+                    # batch.
                     for times_us, part_us in zip(
                         delays, parts[: 4 + bool(row.batch)], strict=False
                     ):
                         if part_us:
                             times_us.append(part_us)
-        waits = {name: wait_of(it) for name, it in zip(REASONS, delays, strict=True) if it}
+        waits = {
+            name: wait_of(times_us)
+            for name, times_us in zip(REASONS, delays, strict=True)
+            if times_us
+        }
         return Load(**self.fields("load"), waits_us=waits, steady=tuple(self.tables.loads))
 
     def clients(self) -> tuple[ClientLine, ...]:
         """Summary rows for the clients with the longest waits."""
         requests = self.tables.requests
-        found = (
+        lines = (
             ClientLine(
                 id=client,
-                offered=len(own),
-                open=sum(row.open for row in own),
-                longest_us=max(map(requests.wait_us, own)),
+                offered=len(rows),
+                open=sum(row.open for row in rows),
+                longest_us=max(map(requests.wait_us, rows)),
             )
-            for client, own in requests.by_client().items()
+            for client, rows in requests.by_client().items()
         )
-        return tuple(sorted(found, key=lambda it: (-it.longest_us, it.id))[:MAX_CLIENTS])
+        return tuple(sorted(lines, key=lambda line: (-line.longest_us, line.id))[:MAX_CLIENTS])
 
     def stages_us(self) -> dict[str, int]:
         """The median time that requests spent in each stage, from first send to final reply. A
@@ -131,22 +143,24 @@ class Measures:
                     for span, (start, end) in zip(spans, pairwise(times), strict=True):
                         span.append(end - start)
         return {
-            name: percentile(sorted(it), 50) for name, it in zip(STAGES, spans, strict=True) if it
+            name: percentile(sorted(span), 50)
+            for name, span in zip(STAGES, spans, strict=True)
+            if span
         }
 
 
 def pace(tables: Tables) -> Pace:
     """The counts, throughput and latency of the workload's requests, to compare two runs."""
-    own = Measures(tables.of_workload)
-    counts, throughput = own.transactions, measure("throughput", tables)
+    measures = Measures(tables.of_workload)
+    counts, throughput = measures.transactions, measure("throughput", tables)
     return Pace(
         submitted=counts.submitted,
         final=counts.final,
         throughput_per_hour=throughput.value if throughput else 0,
-        finality_us=own.finality,
-        view_changes=own.view_changes,
+        finality_us=measures.finality,
+        view_changes=measures.view_changes,
         offered=counts.offered,
-        finality_over=own.finality_over,
+        finality_over=measures.finality_over,
     )
 
 

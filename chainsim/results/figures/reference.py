@@ -1,4 +1,5 @@
-"""The part of a run without faults that a comparison reads."""
+"""Keeps only what is needed of a *baseline*, a scenario's run without faults, to compare it with
+the run that has them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The result of a run, as ``Simulation.finish`` returns it."""
+"""The result of a run, as ``Simulation.finish`` returns it.
+
+``Measurement.judge`` builds it, and summaries and reports are made from it. A *step* is a planned
+transaction, an *order* an authority's instruction such as a freeze, and an *obligation* a payment
+that is owed, such as a coupon.
+"""
 
 from __future__ import annotations
 

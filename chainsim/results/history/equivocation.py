@@ -1,4 +1,8 @@
-"""Finds leaders that signed two proposals for one slot, even if no validator received both."""
+"""Finds leaders that signed two proposals for one slot, even if no validator received both.
+
+The simulator's trace shows every proposal that Byzantine validators send. Each conflicting pair is
+kept as a proof of misbehaviour, and later written to an evidence file.
+"""
 
 from __future__ import annotations
 
@@ -53,13 +57,16 @@ class Equivocations:
             self._first[slot] = second
             return
         kind = _kind(first)
-        found = Misbehaviour(kind, slot[0], first.with_batch(None), second.with_batch(None))
-        if verify(found, rules).holds:
-            self._evidence[slot[0], kind] = found
+        proof = Misbehaviour(kind, slot[0], first.with_batch(None), second.with_batch(None))
+        if verify(proof, rules).holds:
+            self._evidence[slot[0], kind] = proof
 
     def _rules_of(self, epoch: int) -> Rules | None:
         """The rules for verifying an epoch's signed messages; None for an unknown epoch."""
-        committees, context = {it.epoch: it for it in self._epochs.all()}, self._context
+        committees, context = (
+            {committee.epoch: committee for committee in self._epochs.all()},
+            self._context,
+        )
         if epoch not in committees:
             return None
         members = committees[epoch], committees.get(epoch - 1)

@@ -1,4 +1,8 @@
-"""Reads the final state of a run: validators, balances, reachable groups."""
+"""Reads the state of the nodes and their ledgers at the end of a run, for the checks and the
+summary.
+
+Most results come from the run's trace. This module instead looks directly at the simulated nodes.
+"""
 
 from __future__ import annotations
 
@@ -22,15 +26,19 @@ from nodes.validator import Validator
 
 
 def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
-    """Collects the final state of nodes, ledgers and clients for the checks. The ledgers are
-    without the errors that the fault ``diverge`` explains. The nodes in ``left_out`` are on
-    another branch than the run's chain."""
+    """Collects the final state of nodes, ledgers and clients for the checks.
+
+    Errors that the fault ``diverge`` injected into a ledger are corrected. The nodes in
+    ``left_out`` are on another branch of a fork than the run's chain.
+    """
     running = {
         host.id: node
         for host in world.validators
         if host.id in honest and isinstance(node := world.node(host.id), Validator)
     }
-    corrections = {id_: world.faults.miscalculations.corrections(it) for id_, it in running.items()}
+    corrections = {
+        id_: world.faults.miscalculations.corrections(node) for id_, node in running.items()
+    }
     on_chain = [id_ for id_ in running if id_ not in left_out]
     furthest = max(on_chain, key=lambda id_: running[id_].ledger.height, default=None)
     entries = {}
@@ -63,16 +71,20 @@ def _ledgers(
     running: Mapping[NodeId, Validator], corrections: Mapping[NodeId, Mapping[Key, object]]
 ) -> dict[NodeId, LedgerStatus]:
     """The status of each ledger; equal ones are one object, as they may be large."""
-    found: dict[NodeId, LedgerStatus] = {}
+    statuses: dict[NodeId, LedgerStatus] = {}
     for id_, node in running.items():
         status = ledger_status(node)
         if corrections[id_]:
             entries = node.ledger.entries()
             _correct(entries, corrections[id_])
-            held = ((key[1], key[2], it) for key, it in entries.items() if isinstance(it, Balance))
-            status = replace(status, balances=by_partition(held))
-        found[id_] = next((other for other in found.values() if other == status), status)
-    return found
+            balances = (
+                (key[1], key[2], entry)
+                for key, entry in entries.items()
+                if isinstance(entry, Balance)
+            )
+            status = replace(status, balances=by_partition(balances))
+        statuses[id_] = next((other for other in statuses.values() if other == status), status)
+    return statuses
 
 
 def standings(world: World) -> dict[NodeId, NodeStatus]:

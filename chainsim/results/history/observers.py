@@ -1,4 +1,8 @@
-"""Counts the proofs that light observers verified, from the trace."""
+"""Counts the proofs that light observers verified, from the trace, for the run's summary.
+
+A *light observer* (or *watcher*) keeps no ledger. It asks validators for proofs of blocks, receipts
+and balances, and verifies them. A *liar* is a validator that it caught giving a false answer.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads the receipts of a run's chain."""
+"""Iterates over the receipts of a run's chain: the ledger's result for each transaction."""
 
 from __future__ import annotations
 
@@ -12,15 +12,20 @@ from scenarios.plan.probe import PROBE
 
 
 class Receipts:
-    """A re-iterable view of all receipts of a chain, except those of probes."""
+    """A re-iterable view of a chain's receipts, without those of *probes*: empty transactions that
+    only test the network."""
 
     def __init__(self, chain: Sequence[Block]) -> None:
         self._chain: Final = chain
 
     def __iter__(self) -> Iterator[Receipt]:
         for block in self._chain:
-            probes = {n for n, it in enumerate(block.batch.requests) if it.operation == PROBE}
-            yield from (it for it in all_receipts(block) if it.index not in probes)
+            probes = {
+                index
+                for index, request in enumerate(block.batch.requests)
+                if request.operation == PROBE
+            }
+            yield from (receipt for receipt in all_receipts(block) if receipt.index not in probes)
 
 
 def receipts_of(chain: Iterable[Block]) -> Iterator[Receipt]:

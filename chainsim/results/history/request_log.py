@@ -1,4 +1,11 @@
-"""Follows each request through the trace: when it was due, sent, executed and final."""
+"""Follows each request through the trace: when it was due, sent, executed and final.
+
+The scenario's *plan* lists the transactions to send (*steps*); a *verb*, such as ``pay``, is a
+group of steps. The simulator may *hold* a step until earlier ones have results. It then *offers*
+the step to its client, which gets a *ticket*, a running number, for it. A request is *final* once
+its client has accepted a result. The figures on throughput and waiting are computed from these
+rows.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +52,7 @@ Position = tuple[int, int]
 
 
 class Agreement(msgspec.Struct, gc=False):
-    """When any validator first proposed, prepared and executed a batch."""
+    """The first times at which any validator proposed, prepared and executed a batch."""
 
     proposed_us: int | None = None
     prepared_us: int | None = None
@@ -77,7 +84,7 @@ class RequestRow(msgspec.Struct, gc=False):
     code: str = ""
     """The code of the request's result or, until it is final, of its receipt."""
     receipt: Receipt | None = None
-    """Its receipt in the agreed chain."""
+    """The request's receipt in the agreed chain."""
     succeeded: bool = False
     """Whether the request has the code OK in the agreed chain, whatever its client was told."""
     batch: Agreement | None = None
@@ -88,11 +95,13 @@ class RequestRow(msgspec.Struct, gc=False):
     cleans_up: int | None = None
     """For the clean-up of a verb: the position of the step at which that verb failed."""
     position: Position | None = None
-    """The receipt of the agreed chain that is the request's result."""
+    """The place in the agreed chain of the receipt that is the request's result."""
     chain_code: str = ""
-    """The code of that receipt. After a fork, the client may have got another one."""
+    """The code of the receipt at ``position``. After a fork, the client may have got another
+    one."""
     prompt: tuple[tuple[int, int], ...] = ()
-    """The intervals in which it only followed the prompt steps of its list; see ``sequence``."""
+    """The intervals in which the request only waited for preceding steps that ran without delay.
+    They don't count as its own wait."""
 
     @property
     def detail(self) -> str:
@@ -100,7 +109,7 @@ class RequestRow(msgspec.Struct, gc=False):
 
     @property
     def start_us(self) -> int:
-        """The time from which its wait, its finality and the delay of its settlement count."""
+        """The time from which the request's wait, finality and settlement delay count."""
         if not self.prompt:
             return self.due_us
         return self.due_us + sum(until_us - from_us for from_us, until_us in self.prompt)
@@ -116,7 +125,7 @@ class RequestRow(msgspec.Struct, gc=False):
 
     @property
     def is_credit(self) -> bool:
-        """Whether the request draws or repays credit, which funds business but is none itself."""
+        """Whether the request draws or repays credit, which only funds other transactions."""
         return self.type in ("CREDIT_DRAW", "CREDIT_REPAY")
 
     @property
@@ -141,6 +150,7 @@ class RequestLog:
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
         self.candidates: Final[set[NodeId]] = set()
+        """The nodes that currently have access as candidates for the validator set."""
         self.seats: Final[dict[int, Seat]] = {}
         self.seated_us: Final[dict[int | None, int]] = {}
         self.lanes: Final[list[records.LaneEnded]] = []
@@ -149,7 +159,7 @@ class RequestLog:
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps that the plan skipped because a client was absent, each with that client."""
         self.absent: Final[dict[int, NodeId]] = {}
-        """Like ``deferred``, but also with the steps that the plan did not skip."""
+        """The steps that met an absent client, skipped or not, each with that client."""
         self.probes: Final[list[RequestRow]] = []
         """The central bank's tests of the network, which are not among ``rows``."""
         self.batches: Final[dict[Digest, Agreement]] = {}
@@ -335,7 +345,10 @@ class RequestLog:
 
 def refusals_in(block: Block, copies: Container[Position]) -> int:
     """The number of users' requests whose result is a refusal in ``block``."""
-    return sum(it.code != OK and (it.height, it.index) not in copies for it in user_receipts(block))
+    return sum(
+        receipt.code != OK and (receipt.height, receipt.index) not in copies
+        for receipt in user_receipts(block)
+    )
 
 
 def waited_for(record: Offered | Held) -> int | None:

@@ -1,7 +1,11 @@
 """The history of a run: processes, faults, validator sets, views, leaders and proven misbehaviour.
 
-The figures, the service periods, the report and the dashboard read this history. The checks keep a
-model of their own, so that a mistake here can't hide a violation.
+``History`` subscribes to the run's trace and records what happened when. The figures, the service
+periods, the report and the dashboard read it. The checks keep a model of their own, so that a
+mistake here can't hide a violation.
+
+It covers three kinds of protocol: with views (PBFT), with rounds that restart at each height
+(QBFT), and with elections and terms (Raft). An *epoch* is a period with one validator set.
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, NodeId, Sequence, View
 
 REPAIRS: Final = ("disk-repaired", "state-piece-refused", "state-transferred")
+"""The events by which a node repairs its state, or refuses a bad piece of one."""
 
 Place = tuple[int, Sequence, View]
 """(epoch, height, view). The height is 0 unless views are rounds, which restart at each height."""
@@ -66,12 +71,15 @@ class ViewChange(msgspec.Struct, kw_only=True):
     view: View
     started_us: int
     node: NodeId
-    """The first node to request the change, and ``cause`` the reason that it gave."""
+    """The first node to request the change."""
     cause: str
+    """The reason that this node gave."""
     before: NodeId
-    """The leader of the previous view, and ``primary`` that of the new one."""
+    """The leader of the previous view."""
     primary: NodeId
+    """The leader of the new view."""
     callers: set[NodeId] = set()
+    """The validators that asked for the change."""
     entered: set[NodeId] = set()
     entered_us: int | None = None
 
@@ -158,7 +166,8 @@ class History:
     # Queries
 
     def has_caught_up(self, node: NodeId, admitted: int) -> bool:
-        """Whether a node has entered an epoch of its term that began with epoch ``admitted``."""
+        """Whether a node that joined the validator set in epoch ``admitted`` has itself entered
+        that epoch, or a later one of its unbroken membership."""
         later = (committee for committee in self.epochs.all() if committee.epoch >= admitted)
         term = takewhile(lambda committee: node in committee, later)
         return any((node, committee.epoch) in self._entries for committee in term)
@@ -173,21 +182,30 @@ class History:
 
     def downtime(self, node: NodeId) -> Spans:
         """The times at which a node was down or paused."""
-        return Spans((it.from_us, it.until_us) for it in self.stops.get(node, [Stop("down", 0)]))
+        return Spans(
+            (stop.from_us, stop.until_us) for stop in self.stops.get(node, [Stop("down", 0)])
+        )
 
     def sent_through(self, client: NodeId, node: NodeId) -> Spans:
         """The times at which ``node`` was the entry node that a client used."""
         routes = self._routes.get(client, [])
         ends_us = [*(route.at_us for route in routes[1:]), NEVER_US]
         periods = zip(routes, ends_us, strict=False)
-        return Spans.merged((it.at_us, until_us) for it, until_us in periods if it.via == node)
+        return Spans.merged(
+            (route.at_us, until_us) for route, until_us in periods if route.via == node
+        )
 
     def at_site(self, fault: FaultLine, node: NodeId, *, hits_both: bool) -> Spans:
-        """The part of a fault's period in which one of its nodes was at a site that it hit."""
+        """The part of a fault's period in which one of its nodes was at the site that the fault
+        hit. A node can move between its main and its standby site; ``hits_both`` covers both."""
         until_us = fault.until_us or NEVER_US
         if hits_both:
             return Spans([(fault.from_us, until_us)])
-        moves = [it for it in self.moves if it.node == node and fault.from_us < it.at_us < until_us]
+        moves = [
+            move
+            for move in self.moves
+            if move.node == node and fault.from_us < move.at_us < until_us
+        ]
         edges_us = [fault.from_us, *(move.at_us for move in moves), until_us]
         return Spans(zip(edges_us[::2], edges_us[1::2], strict=False))
 
@@ -197,11 +215,16 @@ class History:
 
     def leader_before(self, at_us: int) -> NodeId:
         """The validator that was the leader just before ``at_us``."""
-        return next((it for it in reversed(self.leads) if it.at_us < at_us), self.leads[0]).node
+        return next(
+            (lead for lead in reversed(self.leads) if lead.at_us < at_us), self.leads[0]
+        ).node
 
     def abandoned(self, leader: NodeId) -> NodeId:
-        """The leader that validators between views have given up on. That is the one before
-        ``leader`` while they are still on their way into its view, and nobody has left that."""
+        """The leader that validators between views have given up on.
+
+        That is ``leader``, unless they are still entering its view and none has asked for the next.
+        Then it is the previous leader.
+        """
         epoch, height, view = self._place
         change = self.view_changes.get(self._place)
         if (
@@ -247,16 +270,16 @@ class History:
         """The number of new views that were entered, or that an honest validator asked for."""
         asked = {
             place
-            for place, it in self.view_changes.items()
-            if it.entered or any(map(self.is_honest, it.callers))
+            for place, change in self.view_changes.items()
+            if change.entered or any(map(self.is_honest, change.callers))
         }
         return len(asked) + len(self.terms.keys() - {view for _, _, view in asked})
 
     def failed_elections(self, from_us: int, until_us: int) -> int:
         """The number of terms in a period that ended without electing a leader."""
-        begun = takewhile(lambda it: it[1] >= from_us, reversed(self.terms.items()))
+        begun = takewhile(lambda term: term[1] >= from_us, reversed(self.terms.items()))
         terms = sorted(term for term, at_us in begun if at_us <= until_us)
-        won = takewhile(lambda it: it.at_us >= from_us, reversed(self.leads))
+        won = takewhile(lambda lead: lead.at_us >= from_us, reversed(self.leads))
         return len(set(terms[:-1]) - {lead.view for lead in won})
 
     # Blocks, views and leaders

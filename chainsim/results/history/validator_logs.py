@@ -1,4 +1,9 @@
-"""Collects the logs of a run's honest validators, in which forensics finds forks and proofs."""
+"""Collects the logs of a run's honest validators for *forensics*: the search for forks, and for
+signed proof of who caused them.
+
+A validator's log has the commit certificates of its decisions, and further records that its
+protocol supplies, such as messages of view changes.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +66,8 @@ class Logs:
         may_forget = reboots and not context.conduct.remembers_votes
         may_contradict = may_forget or context.expects_byzantine
         self.are_kept = self._has_hooks and bool(context.faults) and may_contradict
-        """Logs cost time and memory, so a run keeps them only if it may need them."""
+        """Whether logs are collected. They cost time and memory, so only runs that may need them
+        do."""
 
     def expect_faults(self) -> None:
         """Prepares for faults that are added during the run; a proof may need earlier votes."""
@@ -116,8 +122,10 @@ class Logs:
         logs = (
             Log(
                 node=id_,
-                decisions=tuple(one for at_us, one in decisions.values() if at_us < before_us),
-                records=tuple(one for at_us, one in self._records[id_] if at_us < before_us),
+                decisions=tuple(
+                    certificate for at_us, certificate in decisions.values() if at_us < before_us
+                ),
+                records=tuple(record for at_us, record in self._records[id_] if at_us < before_us),
             )
             for id_, decisions in honest.items()
         )

@@ -1,4 +1,8 @@
-"""Judges the checks, groups of checks and limits that a test passes to ``check``."""
+"""Judges the names that a test passes to the test kit's ``check``.
+
+Each is the name of a check, a group of checks such as ``"safety"``, or a *limit* on a figure, which
+is written as a comparison. ``Refused`` is the error for invalid input.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ def named_complaints(
 ) -> list[str]:
     """A line for each named check that fails, and for each unmet limit. Raises ``Refused``."""
     checks: Sequence[CheckResult | CheckLine] = run.checks
-    known = [*CHECK_GROUPS, *(it.name for it in RANKS), *(scenario.expect.checks or ())]
+    known = [*CHECK_GROUPS, *(check.name for check in RANKS), *(scenario.expect.checks or ())]
     for name in names:
         if name not in known and not is_limit(name):
             hint = (

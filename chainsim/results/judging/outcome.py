@@ -1,4 +1,9 @@
-"""Decides the outcome of a run, from which every output takes its verdict."""
+"""Decides the outcome of a run, from which every output takes its verdict.
+
+An ``Outcome`` has a *tone* (good, warning or bad), the kinds of check that were violated, and the
+*concerns*: findings that deserve a warning even if all checks pass, such as a late payment or a
+long outage. It can be derived from a fresh ``RunResult`` or from a stored ``RunSummary``.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +26,10 @@ _CACHE_KEY: Final = "_outcome"
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:
-    """The outcome of a fresh or stored run. That of a summary is derived once.
+    """The outcome of a fresh or stored run; cached for a summary.
 
-    A summary's own field can't be used: older releases knew fewer concerns, and a caller may have
-    replaced the expectations since.
+    A summary's stored outcome can't be used: older releases knew fewer concerns, and a caller may
+    have replaced the expectations since.
     """
     if not isinstance(run, RunSummary):
         return _judge(run)
@@ -38,16 +43,19 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
     checks: Sequence[CheckResult | CheckLine] = run.checks
     if run.ended == "interrupted":
         checks = [check for check in checks if check.kind != "coverage"]
-    failed = {"safety" if it.kind in SAFETY_KINDS else it.kind for it in checks if not it.ok}
+    failed = {
+        "safety" if check.kind in SAFETY_KINDS else check.kind for check in checks if not check.ok
+    }
     violated = tuple(kind for kind in get_args(Failure) if kind in failed)
     unasked = {line.subject for line in run.expectations if not line.asked}
     outage = run.service.longest_outage()
     is_long = outage is not None and outage.length_us >= LONG_OUTAGE_US
     money = run.money.details
-    # Even a healthy network carries some transfers past the end of a compressed day.
+    # Scenarios may compress a day into seconds. Even a healthy network then carries some transfers
+    # past its end, so only obligations, such as coupons, count as late.
     timed = money if run.clock.is_real or run.service.hours else run.obligations
     is_waiting = bool(run.value_date.waiting and money.count("open"))
-    found = {
+    applies = {
         "diverged": bool(run.divergences or (run.fork and run.fork.inquiry == "diverged")),
         "escaped": bool(run.money.escapes),
         "shortfall": bool(run.shortfalls),
@@ -63,7 +71,8 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "unserved": bool(run.unserved),
         "unmet": any(line.missed for line in run.expectations),
-        "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
+        "doubt": any(check.doubt for check in checks)
+        or any(line.doubt for line in run.expectations),
         "censored": any(map(gravely_censored, run.faults)),
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
@@ -75,7 +84,7 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         "untested-faults": bool(untested_faults(run)),
         "stuck": not violated and _is_stuck(run),
     }
-    concerns = tuple(it for it in get_args(Concern) if found[it])
+    concerns = tuple(concern for concern in get_args(Concern) if applies[concern])
     judged = any(check.judged for check in checks)
     tone: Tone = "warning" if concerns or failed or not judged else "good"
     if run.exit_code != ExitCode.OK:
@@ -91,7 +100,8 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
 
 
 def gravely_censored(fault: FaultLine) -> list[Censored]:
-    """The requests that a fault faked, or kept out for as long as an outage of concern lasts."""
+    """The requests whose results a fault faked, or that it kept out for ``LONG_OUTAGE_US`` or
+    more."""
     entries = fault.censored or ()
     return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
 
@@ -108,7 +118,8 @@ def is_undecided(run: RunResult | RunSummary) -> bool:
 
 
 def _is_stuck(run: RunResult | RunSummary) -> bool:
-    """Whether the healthy network after a schedule's steps has ended without a new decision."""
+    """Whether a run that replays a fixed schedule of events decided nothing new afterwards,
+    although its network was then healthy."""
     if not run.schedule or run.ended == "failed":
         return False
     return not run.schedule.has_decided
@@ -123,8 +134,10 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     was cut short, because their effects might have come later."""
     if run.ended in ("interrupted", "failed"):
         return []
-    effective = {it.index for it in run.faults if not it.no_effect}
-    return list({it.index: it for it in run.faults if it.index not in effective}.values())
+    effective = {fault.index for fault in run.faults if not fault.no_effect}
+    return list(
+        {fault.index: fault for fault in run.faults if fault.index not in effective}.values()
+    )
 
 
 def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:

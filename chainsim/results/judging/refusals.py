@@ -1,11 +1,14 @@
-"""Finds workload steps that the ledger refused unexpectedly.
+"""Finds the planned transactions that the ledger refused, although the scenario didn't expect it.
 
-A refusal is expected where the scenario names its code (``expect_code`` of a step, a row of
-``[[expect.receipts]]``), counts refusals (the metric ``transactions_failed``) but doesn't demand
-their names, or where another attempt completed the same task; a page that leaves accounts unpaid
-doesn't. All others are reported. They fail the run if the workload is a procedure, like an auction
-that nobody can settle, or if ``expect.refusals`` is "named". A bid or order that a fault made miss
-the close is a result of the run, and no mistake in its procedure.
+A refusal is expected if:
+
+- the scenario names its code, in a step's ``expect_code`` or in ``[[expect.receipts]]``;
+- it bounds the metric ``transactions_failed``, and doesn't demand that refusals be named; or
+- another attempt completed the same task (a payout to only some accounts doesn't).
+
+All others are reported. They fail the run if ``expect.refusals`` is "named", or if the workload is
+a procedure whose steps must all succeed, such as an auction. But a bid or order that a fault made
+miss the close is a result of the run, and no mistake in the procedure.
 """
 
 from __future__ import annotations
@@ -59,7 +62,7 @@ def refused_steps(
     }
     begun = set(accepted.values())
     completed = {task for request, task in accepted.items() if request not in partial}
-    found: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
+    groups: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
     for index, submission, number in planned:
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code or submission.verb:
@@ -67,17 +70,19 @@ def refused_steps(
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue
         if not _named(expect, receipt):
-            _, refusals = found.setdefault((index, receipt.type, receipt.code), (submission, []))
+            _, refusals = groups.setdefault((index, receipt.type, receipt.code), (submission, []))
             refusals.append(receipt)
-    details = Refusals(scenario, (s for s, _ in submissions if found))
-    missed = _missed_closes(requests) if requests and found else set()
-    for (index, type_name, _), (first, refusals) in found.items():
+    details = Refusals(scenario, (s for s, _ in submissions if groups))
+    missed = _missed_closes(requests) if requests and groups else set()
+    for (index, type_name, _), (first, refusals) in groups.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
         if kind == "market":  # its near misses are meant to be refused
             continue
         name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
-        is_result = kind in ATTEMPTS or all((it.client, it.number) in missed for it in refusals)
+        is_result = kind in ATTEMPTS or all(
+            (refused_one.client, refused_one.number) in missed for refused_one in refusals
+        )
         ok = expect.refusals == "report" and is_result
         reference = ""
         if isinstance(workload, Log) and first.row is not None:

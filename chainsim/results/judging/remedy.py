@@ -1,11 +1,12 @@
-"""Judges one setting against another by total harm, for ``compare`` and for stress tests.
+"""Judges whether a change of settings reduces harm, for ``chainsim compare`` and for stress tests.
 
 A change helps if the unsettled value, the late value, the mean delay or the overnight credit falls,
 and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
 and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
 The same figures count again for the urgent payments alone, whose harm the totals could hide.
-Value that escapes an order of an authority counts as a further figure. Value that an order rightly
-blocks is neither harm nor delay.
+
+An authority's *order*, such as a freeze, can block payments. Value that it rightly blocks is
+neither harm nor delay. Value that *escapes* it, because of a fault, counts as a further figure.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ import msgspec
 from chainsim.results.values.money.totals import TotalHarm
 
 Harm = Sequence[TotalHarm]
-"""The total harm in each unit of valuation, the home currency first; empty if it is unknown."""
+"""The total harm in the home currency, and then in each asset without an exchange rate to it; empty
+if it is unknown."""
 Figure = Literal[
     "value_unsettled", "value_settled_late", "mean_delay", "overnight_credit", "value_escaped"
 ]

@@ -1,4 +1,8 @@
-"""Reads a summary's validator sets, and compares faulty validators with what each set tolerates."""
+"""Compares a run's faulty validators with the number, f, that its validator set tolerates.
+
+The set can change during a run; ``Voters`` records it over time. Reports use this to say whether an
+attack stayed within the protocol's bound.
+"""
 
 from __future__ import annotations
 
@@ -18,18 +22,24 @@ def voters_of(summary: RunSummary) -> Voters:
 
 
 def shielding(summary: RunSummary) -> list[FaultLine]:
-    """The faults that kept a request out for long, with all their validators. Those that never led
-    have no deeds, yet they count against the tolerance: they didn't ask for another leader."""
+    """The faults that censored a request for long, or faked its result.
+
+    All validators of such a fault count against the tolerance, even those that never led and so
+    never censored: they shielded the censor by not asking for another leader.
+    """
     return [fault for fault in summary.faults if gravely_censored(fault)]
 
 
 def worst_coalition(
     voters: Voters, faults: Sequence[FaultLine], *, lasting: bool, until_us: int = NEVER_US
 ) -> tuple[list[NodeId], ValidatorSet]:
-    """The members under ``faults``, and their set, at the time up to ``until_us`` at which they
-    were most in relation to its tolerance. With ``lasting``, a fault also counts after its end."""
+    """Finds the moment up to ``until_us`` at which the validators under ``faults`` were most
+    numerous in relation to what their set tolerates. Returns them and that set.
+
+    With ``lasting``, a fault also counts after its end.
+    """
     coalitions = []
-    changes_us = {fault.from_us for fault in faults} | {each.from_us for each in voters.sets}
+    changes_us = {fault.from_us for fault in faults} | {seated.from_us for seated in voters.sets}
     for at_us in sorted(at_us for at_us in changes_us if at_us <= until_us):
         faulty: set[NodeId] = set()
         for fault in faults:

@@ -16,7 +16,8 @@ from chainsim.support.system.descriptors import read_at
 from nodes.block import Block
 
 KEPT: Final = 5_000
-"""Recent blocks stay in memory until they hold this many requests and votes: about 15 MB."""
+"""Old blocks are moved to the file until those in memory hold at most this many requests and votes:
+about 15 MB."""
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 
@@ -36,7 +37,7 @@ class AgreedChain(Sequence[Block]):
         """Requests and votes in the blocks in memory."""
         self._file: IO[bytes] | None = None
         self._writer_pid = 0
-        """The process that appends to the file. A fork grows its own chain, in its own file."""
+        """The process that appends to the file. After ``os.fork``, the child needs its own file."""
         self._decoder: msgspec.msgpack.Decoder[Block] | None = None
 
     def add(self, height: int, block: Block) -> bool:

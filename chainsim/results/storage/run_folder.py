@@ -1,4 +1,8 @@
-"""The files of a run folder, and the search for a folder by its name, NAME-SEED-DIGEST8."""
+"""Names the files in the folder that stores a run, and finds such a folder from a user's argument.
+
+A folder is called NAME-SEED-DIGEST8: the scenario's name, its seed, and the start of the trace's
+hash.
+"""
 
 from __future__ import annotations
 
@@ -75,8 +79,9 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
 
 
 def means_last(argument: str, runs: Path = RUNS) -> bool:
-    """Whether an argument stands for the newest run. PowerShell swallows an unquoted ``@last``, so
-    ``last`` does too, unless it names a file, a folder or a run."""
+    """Whether an argument stands for the newest run: ``@last``, or ``last`` unless that names a
+    file, a folder or a run. The second form exists because PowerShell swallows an unquoted
+    ``@last``."""
     if argument != "last":
         return argument == LAST
     with suppress(OSError):  # ``find`` reports it
@@ -96,8 +101,8 @@ def as_argument(file: Path) -> str:
 
 
 def portable(folder: Path) -> str:
-    """A run folder's path for the files in it, which may be shared: only its name if the path
-    is absolute, or if it has bytes that are no text."""
+    """The path of a run folder as it may be written into files that could be shared. That is only
+    the folder's name if the path is absolute, or is not valid Unicode."""
     path = folder.as_posix()
     return folder.name if folder.anchor or valid_unicode(path) != path else path
 
@@ -113,17 +118,17 @@ def _version(folder: Path, field: str) -> int | None:
         summary = json.loads((folder / SUMMARY).read_bytes())
     except (OSError, ValueError, RecursionError):
         return None
-    found = summary.get(field, 1) if isinstance(summary, dict) else None
-    return found if isinstance(found, int) else None
+    version = summary.get(field, 1) if isinstance(summary, dict) else None
+    return version if isinstance(version, int) else None
 
 
 def _refuse_newer(folder: Path) -> None:
     """Rejects a newer folder format, which gives exit code 2; ignores a missing or damaged
     summary."""
-    found = _version(folder, "format")
-    if found is not None and found > FORMAT:
+    version = _version(folder, "format")
+    if version is not None and version > FORMAT:
         raise RunNotFound(
-            f"{folder} has format {found}, which needs a later chainsim: this is {__version__}, "
+            f"{folder} has format {version}, which needs a later chainsim: this is {__version__}, "
             f"which reads formats up to {FORMAT}"
         )
 
@@ -166,8 +171,8 @@ def finished(runs: Path = RUNS) -> list[str]:
     """The names of all runs in a folder, sorted; unfinished ones are hidden. Raises ``OSError``."""
     if not runs.is_dir():
         return []
-    found = (path for path in runs.iterdir() if (path / SCENARIO).is_file())
-    return sorted(path.name for path in found if not path.name.startswith("."))
+    folders = (path for path in runs.iterdir() if (path / SCENARIO).is_file())
+    return sorted(path.name for path in folders if not path.name.startswith("."))
 
 
 def _last(runs: Path) -> Path:

@@ -1,7 +1,8 @@
 """Collects the signed checkpoints of a run, which are stored with its chain.
 
-Only checkpoints sign results. PBFT and QBFT make one every ``consensus.checkpoint_interval``
-blocks, which could leave a run's last blocks without proofs; ``add_final_votes`` closes that gap.
+A block's certificate covers only its batch; the results of executing it are signed only in
+checkpoints. PBFT and QBFT make one every ``consensus.checkpoint_interval`` blocks, which could
+leave a run's last blocks without proofs. ``add_final_votes`` closes that gap.
 """
 
 from __future__ import annotations
@@ -31,7 +32,8 @@ class StableCheckpoints:
     def __init__(self, honest: set[NodeId]) -> None:
         self._honest: Final = honest
         self._encoded: Final[dict[Digest, bytes]] = {}
-        """By block hash, since a fork has several blocks at one height. Bytes save memory."""
+        """The encoded checkpoints by block hash, since a fork has several blocks at one height.
+        Bytes take less memory than objects."""
         self._at_seal: Final[dict[Digest, CheckpointState]] = {}
         self.height = 0
         """The height of the newest stable checkpoint."""
@@ -47,15 +49,19 @@ class StableCheckpoints:
             self.height = max(self.height, checkpoint.sequence)
 
     def seal(self, node_of: Callable[[NodeId], object]) -> None:
-        """Notes the last states of a run that goes on only for its checks. The stored chain ends
-        here, so the validators will have passed its last block when they sign."""
+        """Notes the validators' states at the end of the measured run, if it goes on for the
+        checks.
+
+        The stored chain ends here, but the validators will be further ahead when they finally sign.
+        """
         for node in map(node_of, sorted(self._honest)):
             if isinstance(node, Validator):
                 self._at_seal.update(_last_state(node))
 
     def add_final_votes(self, node_of: Callable[[NodeId], object]) -> None:
         """Adds the checkpoints on which a quorum of the running honest validators agrees when a
-        simulation has ended. They sign for it, so the simulation must not continue afterwards."""
+        simulation has ended. This makes them sign, so the simulation must not continue
+        afterwards."""
         votes: dict[Digest, list[Checkpoint]] = defaultdict(list)
         for node in map(node_of, sorted(self._honest)):
             if not isinstance(node, Validator):
@@ -93,10 +99,14 @@ def _final_votes(
     yield from in_flight
     signed = {state.sequence for state, _ in in_flight}
     for state in last.values():
-        own = [block.header.hash for block in node.chain.between(state.sequence, state.sequence)]
+        hashes = [block.header.hash for block in node.chain.between(state.sequence, state.sequence)]
         epoch = core.configurations.at(state.sequence).epoch
         # In a later epoch, the validator may have another key.
-        if state.sequence in signed or own != [state.header_hash] or epoch != core.committee.epoch:
+        if (
+            state.sequence in signed
+            or hashes != [state.header_hash]
+            or epoch != core.committee.epoch
+        ):
             continue
         # This vote is outside the protocol: it is neither sent nor traced.
         if vote := core.sign(Checkpoint(core.chain, epoch, core.id, state.sequence, state.digest)):

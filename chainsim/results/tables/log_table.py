@@ -1,4 +1,8 @@
-"""The outcome of each row of a replayed log, under the log's own references."""
+"""Reports what became of each row of a *log*: a file of payments or trades that a scenario replays.
+
+``log_lines`` builds the table, with the references that the log itself uses, and ``log_delays``
+condenses it for the run's summary.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +78,9 @@ class LogLine(msgspec.Struct, frozen=True):
 
 def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Iterator[LogLine]:
     """Yield a line for each row of the scenario's logs, in the order of the files."""
-    logs = {n: it for n, it in enumerate(scenario.workload) if isinstance(it, Log)}
+    logs = {
+        n: workload for n, workload in enumerate(scenario.workload) if isinstance(workload, Log)
+    }
     if not logs:
         return
     sent: dict[tuple[int | None, int | None], list[RequestRow]] = {}
@@ -86,10 +92,14 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
     for block in chain:
         executed = zip(block.batch.requests, block.receipts, strict=False)
         for position, (request, receipt) in enumerate(executed):
-            found = (block.header.height, position, receipt.code, receipt.detail)
+            entry = (block.header.height, position, receipt.code, receipt.detail)
             if not tables.requests.is_copy(receipt):
-                receipts.setdefault(request.digest, found)
-    batches = {it.plan.origin.step: it for it in tables.settlements.rows if it.plan.origin}
+                receipts.setdefault(request.digest, entry)
+    movements = {
+        movement.plan.origin.step: movement
+        for movement in tables.settlements.rows
+        if movement.plan.origin
+    }
     day_us = scenario.calendar.day
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
@@ -97,7 +107,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
             line = _as_written(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
                 line, start_us = _as_sent(line, steps[0].plan, day_us)
-                line = _judged(line, steps, receipts, batches[steps[0].step], refusals)
+                line = _judged(line, steps, receipts, movements[steps[0].step], refusals)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
                     minutes = round(delay_us * CLOCK_DAY_US / (day_us * MINUTE_US), 3)
@@ -123,10 +133,11 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     longest: list[tuple[int, int, LogLine]] = []
     unsettled: list[LogDelay] = []
     dates = set[str]()
-    for rows, line in enumerate((it for it in lines if it.outcome != "skipped"), 1):
+    for rows, line in enumerate((entry for entry in lines if entry.outcome != "skipped"), 1):
         dates.add(line.date)
         settled += line.outcome == "settled"
         if line.delay_us is not None:
+            # A row counts as delayed after more than a minute on the log's clock.
             delayed += line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us
             push = heapq.heappush if len(longest) < MAX_NAMED else heapq.heappushpop
             push(longest, (line.delay_us, -rows, line))

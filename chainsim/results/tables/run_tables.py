@@ -1,4 +1,9 @@
-"""The tables of a run, from which every figure is computed: requests, service and settlements."""
+"""The tables of a run, from which every figure is computed: requests, service and settlements.
+
+They have a row for each transaction sent, each period with one state of service, and each movement
+of value. A *workload* is one source of planned transactions in the scenario; a *load* is a workload
+with a steady rate.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +70,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def of_main_workload(self) -> Tables:
         """A copy of the tables with only the requests of the largest workload."""
-        return self._of({it for it, _ in self.of_workload.by_workload.most_common(1)})
+        return self._of({workload for workload, _ in self.of_workload.by_workload.most_common(1)})
 
     @lazy
     def of_load(self) -> Tables:

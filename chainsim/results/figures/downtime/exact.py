@@ -1,5 +1,8 @@
 """The exact probability that there is no quorum, by recursive conditioning.
 
+This is a part of the estimate of yearly downtime; ``model`` explains why probabilities are complex
+numbers. A *mask* is a set of validators, and *units* are indexes of cities and owners in
+``Layout.shared``.
 Groups of validators that share no city or owner are independent, so their counts are added. Within
 a group, one city or owner is taken as down and as up, which splits the group further. The work is
 exponential only in the number of cities or of owners that cross, whichever is smaller.
@@ -14,6 +17,7 @@ from chainsim.results.figures.downtime.model import Counts, Layout, add
 MAX_STEPS: Final = 8_000_000
 """The limit on the work, in multiplications or steps of similar cost."""
 MAX_DEPTH: Final = 150
+"""The limit on the depth of recursion: the number of cities and owners branched on."""
 
 
 class _TooHard(Exception):
@@ -62,8 +66,8 @@ class _Solver:
             group = self._masks[index] & mask
             linked: tuple[int, ...] = (index,)
             if group & seen:
-                touched = [each for each in groups if each[0] & group]
-                groups = [each for each in groups if not each[0] & group]
+                touched = [known for known in groups if known[0] & group]
+                groups = [known for known in groups if not known[0] & group]
                 for other, its_units in touched:
                     group |= other
                     linked += its_units
@@ -73,6 +77,8 @@ class _Solver:
         return [(group, tuple(sorted(linked))) for group, linked in groups]
 
     def _condition(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
+        """The distribution for one group: the weighted sum of two cases, in which a chosen city or
+        owner is up or down."""
         chosen = self._choose(mask, units)
         unit, covered = self._layout.shared[chosen]
         rest = tuple(index for index in units if index != chosen)

@@ -1,8 +1,11 @@
-"""The time in which a quorum is up, but every validator that may lead is down, or none is.
+"""The expected yearly time in which a quorum is up but no leader is, or in which all leaders are.
 
-The former exists only if ``consensus.leaders`` lists fewer validators than it takes to lose the
-quorum. The states without a leader are split into cases that don't overlap, by the first outage
-that stops each leader. In each case, the other validators must still be a quorum.
+A *leader* here is any validator that may lead. ``halt`` is the number of failed validators that
+loses the quorum, and ``units`` are the validators, cities and owners that can fail (see ``model``).
+
+A quorum without a leader is possible only if ``consensus.leaders`` lists fewer than ``halt``
+validators. Such states are split into cases that don't overlap, by the first outage that stops each
+leader. In each case, the other validators must still be a quorum.
 """
 
 from __future__ import annotations
@@ -46,8 +49,8 @@ def fully_led_hours(
     """The expected yearly time in which all ``leaders`` are up, and so is a quorum of ``ids``."""
     share, leading = 0.0, frozenset(leaders)
     for case in cases(units, standbys):
-        of_leaders = [each for each in case.outages if leading.intersection(each.validators)]
-        of_others = [each for each in case.outages if leading.isdisjoint(each.validators)]
+        of_leaders = [outage for outage in case.outages if leading.intersection(outage.validators)]
+        of_others = [outage for outage in case.outages if leading.isdisjoint(outage.validators)]
         all_up = case.probability.real * prod(1 - outage.down.real for outage in of_leaders)
         share += all_up * _keeps_quorum(ids, frozenset(), of_others, halt)
     return share * YEAR_HOURS
@@ -62,7 +65,7 @@ def _ways_to_stop(
     if leader is None:
         yield probability, down, undecided
         return
-    for outage in [each for each in undecided if leader in each.validators]:
+    for outage in [other for other in undecided if leader in other.validators]:
         undecided = [other for other in undecided if other is not outage]
         with_outage = probability * outage.down.real
         if with_outage >= NEGLIGIBLE:
@@ -79,5 +82,5 @@ def _keeps_quorum(
         if stopped := tuple(id_ for id_ in outage.validators if id_ not in down):
             outages.append(outage._replace(validators=stopped))
     lost = exact.no_quorum(Layout(ids, outages, halt - len(down)))
-    # If that is too hard to compute, the time without both counts twice, as an upper bound.
+    # If that is too hard to compute, assume a quorum. The result is then an upper bound.
     return 1 if lost is None else 1 - lost.real

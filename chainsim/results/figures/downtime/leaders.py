@@ -31,9 +31,12 @@ class LeaderFailure(msgspec.Struct, frozen=True, kw_only=True):
 def leader_failures(
     ids: Sequence[str], units: Sequence[Unit], halt: int, *, rotating: bool, elected: bool = False
 ) -> list[LeaderFailure]:
-    """Group leader failures by how many successive leaders they take down, fewest first. If leaders
-    are ``rotating`` with every block, each failure reaches a leader. If they are ``elected``, only
-    a running validator can be the successor. ``ids`` are the validators that may lead."""
+    """Groups leader failures by how many successive leaders they take down, fewest first.
+
+    ``ids`` are the validators that may lead, and ``halt`` failed validators lose the quorum. If
+    leaders are ``rotating`` with every block, each failure reaches a leader. If they are
+    ``elected``, only a running validator can be the successor.
+    """
     shares = _leading_shares(ids, units)
     position = {id_: index for index, id_ in enumerate(ids)}
     classes: dict[int, list[tuple[float, Unit, str]]] = {}
@@ -41,6 +44,7 @@ def leader_failures(
         failed = {position[id_] for id_ in unit.validators if id_ in position}
         if len(unit.validators) >= halt or not 0 < len(failed) < len(ids):
             continue
+        # For each failed leader: how many leaders in a row are down, starting with it.
         runs = {
             ids[first]: next(k for k in range(len(ids)) if (first + k) % len(ids) not in failed)
             for first in sorted(failed)
@@ -51,12 +55,12 @@ def leader_failures(
         for leader, length in runs.items():
             if rate := unit.failures_per_year * chances.get(leader, 0):
                 classes.setdefault(length, []).append((rate, unit, leader))
-    found = []
+    failures = []
     for length, events in sorted(classes.items()):
         _, unit, leader = max(events, key=lambda event: event[0])
         total = sum(rate for rate, _, _ in events)
-        found.append(LeaderFailure(in_a_row=length, per_year=total, unit=unit, leader=leader))
-    return found
+        failures.append(LeaderFailure(in_a_row=length, per_year=total, unit=unit, leader=leader))
+    return failures
 
 
 def _leading_shares(ids: Sequence[str], units: Sequence[Unit]) -> dict[str, float]:

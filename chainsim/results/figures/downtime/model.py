@@ -1,4 +1,4 @@
-"""The failure model: independent units, each of which takes down a set of validators.
+"""The model behind yearly downtime: units that fail independently, each with a set of validators.
 
 A unit is a validator, a city or an owner. It alternates between up and down, so in the long run it
 is down with probability MTTR / (MTBF + MTTR), whatever the distributions of these times are.
@@ -24,6 +24,7 @@ from scenarios.values.units import HOUR_US
 
 YEAR_HOURS: Final = 365 * 24
 STEP: Final = 1e-40
+"""The tiny step of the complex-step differentiation that the module's docstring describes."""
 
 Counts = list[complex]
 """Probabilities of 0, 1, … validators down. The last entry includes all higher numbers."""
@@ -100,6 +101,7 @@ class Layout:
         self._alike: Final[dict[complex, int]] = {}
         """The validators that fail alone, grouped by their probability."""
         self._own: Final[dict[tuple[int, ...], Counts]] = {}
+        """The cache of ``own_failures``."""
         bits = {id_: 1 << index for index, id_ in enumerate(ids)}
         for unit in units:
             mask = sum(bits[id_] for id_ in unit.validators)
@@ -107,7 +109,7 @@ class Layout:
                 self._alike[unit.down] = self._alike.get(unit.down, 0) | mask
             else:
                 self.shared.append((unit, mask))
-        self.shared.sort(key=lambda each: -each[1].bit_count())
+        self.shared.sort(key=lambda unit_and_mask: -unit_and_mask[1].bit_count())
 
     def own_failures(self, mask: int, cap: int) -> Counts:
         """The distribution of how many validators in ``mask`` are down by their own failure."""

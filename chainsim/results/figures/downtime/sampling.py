@@ -1,5 +1,7 @@
 """Searches the combinations of failed cities and owners for those that cost the quorum.
 
+``yearly`` uses this to name the main causes of downtime, and to estimate P(no quorum) where
+``exact`` gives up. A *unit* is a city or owner; ``model`` explains the complex probabilities.
 The search decides one unit at a time and keeps a bounded number of partial combinations. It ranks
 them by an upper bound on their share of P(no quorum). Keeping the best (beam search) finds the
 largest contributors. Keeping a weighted sample (the resampling of Fearnhead and Clifford) gives an
@@ -18,8 +20,11 @@ from chainsim.results.figures.downtime.model import Layout, Outage, add
 from scenarios.support.rng import Stream
 
 BEAM: Final = 1000
+"""The number of combinations that the beam search keeps."""
 SAMPLE: Final = 400
+"""The number of combinations that resampling keeps."""
 REPEATS: Final = 12
+"""The number of independent samples behind an estimate and its confidence interval."""
 STUDENT_95: Final = 2.201
 """The two-sided 95 % quantile of Student's t for ``REPEATS`` - 1 degrees of freedom."""
 
@@ -28,16 +33,21 @@ class Combination(NamedTuple):
     """A set of cities and owners that are down together, with its probability."""
 
     bound: float
+    """An upper bound on its share of P(no quorum)."""
     probability: complex
     mask: int
+    """The validators that are down, as a bit mask."""
     failed: tuple[Outage, ...]
 
 
 def largest(layout: Layout) -> list[tuple[float, Combination]]:
     """The sets of failed cities and owners that most often cost the quorum, each with its part of
     that probability, largest first."""
-    found = _search(layout, _tails(layout), lambda ranked: ranked[:BEAM])
-    parts = [((each.probability * layout.halts(each.mask)).real, each) for each in found]
+    combinations = _search(layout, _tails(layout), lambda ranked: ranked[:BEAM])
+    parts = [
+        ((combination.probability * layout.halts(combination.mask)).real, combination)
+        for combination in combinations
+    ]
     return sorted((part for part in parts if part[0] > 0), key=lambda part: -part[0])
 
 
@@ -45,8 +55,10 @@ def estimate(layout: Layout, seed: int) -> tuple[complex, float]:
     """An estimate of P(no quorum), and the half-width of its 95 % confidence interval."""
     keep, tails = partial(_resample, Stream(seed, "downtime")), _tails(layout)
     totals = [
-        sum((each.probability * layout.halts(each.mask) for each in found), 0j)
-        for found in (_search(layout, tails, keep) for _ in range(REPEATS))
+        sum(
+            (combination.probability * layout.halts(combination.mask) for combination in sample), 0j
+        )
+        for sample in (_search(layout, tails, keep) for _ in range(REPEATS))
     ]
     error = STUDENT_95 * stdev(total.real for total in totals) / REPEATS**0.5
     return sum(totals) / REPEATS, error
@@ -67,18 +79,18 @@ def _tails(layout: Layout) -> list[list[float]]:
 def _search(
     layout: Layout, tails: list[list[float]], keep: Callable[[list[Combination]], list[Combination]]
 ) -> list[Combination]:
-    found = [Combination(1, 1, 0, ())]
+    combinations = [Combination(1, 1, 0, ())]
     for (unit, covered), tail in zip(layout.shared, tails, strict=True):
         down, longer = unit.down, []
-        for _, before, mask, failed in found:
+        for _, before, mask, failed in combinations:
             for p, now, units in (
                 (before * (1 - down), mask, failed),
                 (before * down, mask | covered, (*failed, unit)),
             ):
                 if bound := p.real * tail[min(now.bit_count(), layout.halt)]:
                     longer.append(Combination(bound, p, now, units))
-        found = keep(sorted(longer, key=lambda each: -each.bound))
-    return found
+        combinations = keep(sorted(longer, key=lambda combination: -combination.bound))
+    return combinations
 
 
 def _resample(stream: Stream, ranked: list[Combination]) -> list[Combination]:
@@ -86,15 +98,20 @@ def _resample(stream: Stream, ranked: list[Combination]) -> list[Combination]:
     scale up the sampled probabilities so that estimates stay unbiased."""
     if len(ranked) <= SAMPLE:
         return ranked
-    remaining = list(accumulate(each.bound for each in reversed(ranked)))[::-1]
+    remaining = list(accumulate(combination.bound for combination in reversed(ranked)))[::-1]
     heavy = 0
     while heavy < SAMPLE - 1 and ranked[heavy].bound * (SAMPLE - heavy) >= remaining[heavy]:
         heavy += 1
     kept, spacing = ranked[:heavy], remaining[heavy] / (SAMPLE - heavy)
+    # A random offset below ``spacing``, with the 53 bits of a float's precision.
     position = spacing * stream.bits(53) / 2**53
-    for each in ranked[heavy:]:
-        position -= each.bound
+    for combination in ranked[heavy:]:
+        position -= combination.bound
         if position < 0:
             position += spacing
-            kept.append(each._replace(probability=each.probability * (spacing / each.bound)))
+            kept.append(
+                combination._replace(
+                    probability=combination.probability * (spacing / combination.bound)
+                )
+            )
     return kept

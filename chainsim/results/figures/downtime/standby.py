@@ -1,9 +1,10 @@
 """Reduces validators with standby sites to the independent outages of the failure model.
 
-A failure stops a validator with a standby only for its first ``after``. So a failure has *stages*:
-it first stops all its validators, and then fewer as each resumes. Repair times are taken to be
-exponential, so the share of the downtime that is younger than t is 1 - exp(-t / MTTR). Nested
-stages have the same distribution as independent outages with conditional probabilities.
+A validator with a standby resumes at that second site after a delay, ``Standby.after``. So the
+failure of a *unit* (a validator, city or owner) has *stages*: it first stops all its validators,
+and then fewer as each resumes. Repair times are taken to be exponential, so the share of the
+downtime that is younger than t is 1 - exp(-t / MTTR). Nested stages have the same distribution as
+independent outages with conditional probabilities. ``model`` explains why those are complex.
 
 A standby is of no use while its own city is down. That ties cities together, so each set of failed
 standby cities is a *case* of its own, and the results of the cases are added.
@@ -36,7 +37,9 @@ def cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Ca
     hosts = [unit for unit in units if unit.kind == "city" and unit.name in cities]
     for probability, failed in _subsets(hosts):
         names = tuple(unit.name for unit in failed)
-        after_us = {id_: it.after for id_, it in standbys.items() if it.city not in names}
+        after_us = {
+            id_: standby.after for id_, standby in standbys.items() if standby.city not in names
+        }
         outages: list[Outage] = []
         for unit in units:
             if unit in failed:

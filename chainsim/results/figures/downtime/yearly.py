@@ -8,10 +8,9 @@ A *contributor* is the time without a quorum in which exactly the named cities a
 so contributors don't overlap. With more than nine cities and owners, a bounded search finds them
 and may miss one.
 
-For the recovery under Besu's rules, the factor 1.44 applies without
-``consensus.qbft.early_round_change``. It is 1 / ln 2, the mean for outages of widely spread
-lengths. It assumes that operators don't restart all validators, and that the proposer of the round
-in which they meet is up.
+Under Besu's QBFT rules without ``consensus.qbft.early_round_change``, recovery after an outage
+takes 1.44 times as long as the outage (``RECOVERY_PER_OUTAGE``). This assumes that operators don't
+restart all validators, and that the proposer of the round in which they meet is up.
 
 With ``calendar.hours``, the figures and ``expect.max_downtime_per_year`` count the opening hours of
 the year from ``calendar.start``. Failures and repairs are taken to be equally likely at all times.
@@ -204,11 +203,17 @@ def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor
     """The cause that a combination of outages belongs to, without its hours."""
     covered = {id_ for unit in failed for id_ in unit.validators}
     needed = max(0, halt - len(covered))
-    others = [it for it in case.outages if it.kind == "validator" and it.name not in covered]
+    others = [
+        outage
+        for outage in case.outages
+        if outage.kind == "validator" and outage.name not in covered
+    ]
     others.sort(key=lambda unit: -unit.down.real)
     cutoff = others[needed].down.real if needed < len(others) else 1
     return Contributor(
-        cities=tuple(sorted({*case.cities, *(it.name for it in failed if it.kind == "city")})),
+        cities=tuple(
+            sorted({*case.cities, *(outage.name for outage in failed if outage.kind == "city")})
+        ),
         owners=tuple(sorted(unit.name for unit in failed if unit.kind == "owner")),
         validators=needed,
         least_reliable=tuple(unit.name for unit in others[:needed] if unit.down.real > cutoff),
@@ -234,8 +239,9 @@ def downtime(
     ``fully_led_hours`` is the time with a quorum and with all validators that may lead.
     """
     recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
-    measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
-    unknown = any(each.gap_us is None for each in failovers)
+    # 3.6e9 microseconds are one hour.
+    measured = sum(failover.per_year * (failover.gap_us or 0) for failover in failovers) / 3.6e9
+    unknown = any(failover.gap_us is None for failover in failovers)
     stopped = quorum.hours_per_year + no_leader_hours
     hours = min(YEAR_HOURS, stopped + recovery + measured)
     assumptions = _assumptions(units, rotating=rotating, climbs=climbs)
@@ -273,11 +279,13 @@ def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) ->
         scaled(whole, *(f"{part}hours_per_year" for part in parts)),
         no_quorum=replace(
             scaled(quorum, "hours_per_year", "error_hours", "outages_per_year"),
-            contributors=tuple(scaled(it, "hours_per_year") for it in quorum.contributors),
+            contributors=tuple(
+                scaled(contributor, "hours_per_year") for contributor in quorum.contributors
+            ),
         ),
-        failovers=tuple(scaled(it, "per_year") for it in whole.failovers),
+        failovers=tuple(scaled(failover, "per_year") for failover in whole.failovers),
         entry_nodes=whole.entry_nodes
-        and tuple(scaled(it, "hours_per_year") for it in whole.entry_nodes),
+        and tuple(scaled(entry, "hours_per_year") for entry in whole.entry_nodes),
         assumptions=(note, *whole.assumptions),
     )
 

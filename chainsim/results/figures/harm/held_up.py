@@ -7,9 +7,13 @@ is longer. A payment that arrives while a backlog drains within seconds therefor
 that backlog's peak. Nor does a wait count that only the simulator's order of steps causes
 (``turns``).
 
-Each business is compared by itself. A bid that takes the place of another therefore makes up for
-it, but a payment that settles early doesn't make up for another one that waits. Coupons and
-redemptions count only as far as they are owed, which they are not on units that were never issued.
+Amounts are compared within each *business*: an auction or offer, a coupon or redemption, or else a
+single settlement. A bid that takes the place of another therefore makes up for it, but a payment
+that settles early doesn't make up for another one that waits. Coupons and redemptions count only
+as far as they are owed, which they are not on units that were never issued.
+
+A row's *twin* is the same settlement in the run without faults. ``minor`` is an amount in minor
+units, such as cents, and a ``unit`` is the currency or asset in which amounts are added up.
 """
 
 from __future__ import annotations
@@ -51,7 +55,8 @@ class Wait(NamedTuple):
     asset: str
     minor: int
     intended_us: int = NEVER_US
-    """A time on the day for which it was meant. Even without the faults, it may settle later."""
+    """A time on the day on which the amount was meant to settle. Even without the faults, it may
+    settle later."""
     senders: Senders = ()
     """The senders of the settlement that ended the wait. In a sale, that may be another bid."""
 
@@ -61,7 +66,8 @@ class Wait(NamedTuple):
 
 
 class HoldUpRule:
-    """Decides which waits count as held up, for full runs, screening and the search alike."""
+    """Decides which waits count as held up. Full runs and the stress test's faster estimates share
+    this rule."""
 
     def __init__(self, calendar: Calendar, tolerance_us: int) -> None:
         """``tolerance_us`` is the longest wait that is normal."""
@@ -120,8 +126,10 @@ def hold_ups(
     more: Iterable[Wait] = (),
 ) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
-    ``table`` is joined with that of the run without faults, which has these ``days``. ``more``
-    has the waits of payments that the table lacks."""
+
+    ``table`` must have been joined with that of the run without faults, from which ``days`` comes.
+    ``more`` has the waits of payments that the table lacks.
+    """
     rule = HoldUpRule(calendar, table.tolerance_us)
     waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
     for wait in chain(more, _waits_in(table, valuation)):
@@ -196,7 +204,8 @@ def _flows(
 
 
 def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
-    """Pair what a business was to settle with what it did settle, first with first."""
+    """Yields the waits of one business by matching its expected amounts with its settled ones,
+    oldest first. What never settled waits until ``NEVER_US``."""
     arrivals = iter(sorted(actual))
     arrived_us = available = 0
     senders: Senders = ()

@@ -1,7 +1,9 @@
-"""Sums up what the faults cost, from the table of settlements joined with that without faults.
+"""Sums up what the faults cost: the value that failed or was late, and the extra liquidity needed.
 
-The join has decided which part of each late or failed row is due to the faults; see ``harm``. Here
-those parts are valued and added up, together with the liquidity that parties needed in addition.
+``comparison/harm.py`` has decided which part of each late or failed settlement (a *row*) is due to
+the faults. Here those parts are converted to one currency and added up. Harm is a party's *own* if
+that party was absent when it had to send; otherwise it is harm *on others*. Value *escaped* if it
+settled although an authority's order, such as a freeze, stops it in the run without faults.
 """
 
 from __future__ import annotations
@@ -138,8 +140,8 @@ def _absences(requests: Requests, scenario: Scenario) -> Mapping[str, Spans]:
     validators = owners(scenario)
     away = defaultdict[str, Spans](Spans)
     for party in (*client_parties(scenario).values(), *newcomers(scenario).parties):
-        desk = client_id(party, (party,))
-        for node in requests.away.keys() & {desk, party, *validators.get(party, ())}:
+        client = client_id(party, (party,))
+        for node in requests.away.keys() & {client, party, *validators.get(party, ())}:
             away[party] |= requests.away[node]
     return away
 

@@ -1,6 +1,8 @@
-"""Finds how long after the close the last settlement that the faults delayed was completed.
+"""Finds how long after the market's close the last settlement that the faults delayed took place.
 
-Unlike an ``Extension``, which ends at midnight, this includes what settles on a later day.
+Unlike an ``Extension`` of the business day, which ends at midnight, this includes what settles on a
+later day. A row's *twin* is the same settlement in the run without faults. A *unit of valuation* is
+the home currency, or an asset that has no exchange rate to it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Sums up the value that waited in the ledger's queue for cash, and then settled."""
+"""Sums up the value that waited in the ledger's queue for cash, and then settled.
+
+Amounts are added up per *unit of valuation*: the home currency, or an asset that has no exchange
+rate to it.
+"""
 
 from __future__ import annotations
 

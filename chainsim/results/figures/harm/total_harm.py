@@ -1,9 +1,12 @@
 """Sums up a run's total harm: what stayed unsettled, what was late, and how long value waited.
 
-These figures ask for no cause, so they need no run without faults. That makes them the measure for
-comparing settings: one that fails payments by itself leaves less for an outage to spoil, and would
-look good by what the outage adds. Only the escaped value needs that run; it is here because an
-escape lowers the unsettled value, and would pass for a gain.
+These figures count all harm, whatever its cause, so they need no run without faults. That makes
+them the right measure for comparing settings. A setting that fails payments by itself leaves less
+for an outage to spoil, and would look good if only the outage's harm were counted.
+
+Only *escaped* value needs the run without faults. It settled because a fault delayed an authority's
+*order*, such as a freeze. It is reported here because it lowers the unsettled value, and would
+otherwise pass for a gain. A *row* is one settlement.
 """
 
 from __future__ import annotations
@@ -35,6 +38,7 @@ class _Tally:
         """The credit that stayed overnight after each day."""
         self.escaped: Final = Counter[str]()
         self.at_least = False
+        """Whether the values are only lower bounds. The next two say so of delay and credit."""
         self.delay_at_least = False
         self.credit_at_least = False
         self.urgent: _Tally | None = None
@@ -92,7 +96,8 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
 
 
 def _is_forbidden(row: Movement, account: str) -> bool:
-    """Whether an order was meant to stop a row. One that settles without the faults was not."""
+    """Whether an authority's order was meant to stop a row. It was not if the row settles in the
+    run without faults."""
     twin = row.comparisons.get(account)
     if account in row.blocked_by:
         return twin is None or twin.effect != "lost"
@@ -102,12 +107,15 @@ def _is_forbidden(row: Movement, account: str) -> bool:
 def _harms(
     table: SettlementTable, valuation: Valuation, *, heeds_orders: bool
 ) -> tuple[TotalHarm, ...]:
+    """The harm in each unit. With ``heeds_orders``, rows that an order forbids count as due, but as
+    no harm."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
     for day in table.credit:
         tally = tallies[valuation.unit_of(day.currency)]
         tally.debts[day.date][day.currency] += day.overnight or 0
-        # An outage that begins before the draw leaves no debt, and one that begins a minute later
-        # leaves the whole line. The longer one must not meet a bound that the shorter one breaks.
+        # An outage that begins before a bank draws credit leaves no debt, while one that begins a
+        # minute later leaves all of it. Mark the debt as a lower bound, or else the longer outage
+        # could meet a limit that the shorter one breaks.
         if day.missed_draw or day.overnight is None:
             tally.credit_at_least = True
     for row in table.rows:

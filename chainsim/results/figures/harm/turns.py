@@ -1,9 +1,10 @@
-"""Finds the waits that only the simulator's order of steps causes.
+"""Finds the waits that are artefacts of the simulator, so that ``held_up`` can ignore them.
 
-The dispatcher keeps the planned order, so a step waits behind that of an absent party until
-``clients.patience`` has passed. A real bank would not notice the absence, and would pay at once.
-Such a wait is therefore no hold-up, and neither is that of a payment which the step funds.
-But what an absent party could not send is held up, even if other steps wait their turn meanwhile.
+The simulator's *dispatcher* sends planned transactions (*steps*) in their planned order. A step
+therefore waits its *turn* behind that of an absent party, until ``clients.patience`` has passed. A
+real bank would not notice the absence, and would pay at once. Such a wait doesn't count as held up,
+and neither does that of a payment which the step funds. What the absent party itself could not send
+does count.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ from consensus.types import NodeId
 from scenarios.values.client_ids import party_of
 
 Senders = tuple[tuple[str, int], ...]
-"""(party, time) for each party that must send a request, at that time or later, for a row to
-settle."""
+"""(party, time) for each party that must send a request for a settlement to happen, with the time
+at which that request is due."""
 
 
 class Hold(NamedTuple):
@@ -88,7 +89,7 @@ def senders_of(table: SettlementTable, row: Movement, account: str) -> Senders:
 
 
 def turns_of(requests: Requests, patience_us: int, tolerance_us: int) -> Turns:
-    """The turns of a full run."""
+    """Builds the ``Turns`` of a run from its table of requests."""
     holds = [
         Hold(row.client, row.due_us, row.offered_us)
         for row in requests.rows

@@ -1,4 +1,9 @@
-"""Collects a run's rulings, refusals and moves from its chain, each with its time."""
+"""Collects from a run's chain the notable events that its summary tells, each as an ``Act``.
+
+An act is a *ruling* (an authority's order, such as a freeze), a *refusal* by the ledger, a *lapse*
+(an allotment that a limit on holders cancelled) or a *move* (an investor's change of custodian). A
+*verb* is the scenario's action, such as ``pay``, that sent the transaction.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +37,7 @@ from nodes.ledger.values.records import LIMITS_BY_CODE
 from scenarios.plan.probe import PROBE
 
 MAX_ALIKE: Final = 8
-"""More alike acts than this become one, so that the summary doesn't grow with the run."""
+"""Larger groups of similar acts are merged, so that the summary doesn't grow with the run."""
 
 
 def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
@@ -80,7 +85,8 @@ class _Deliveries:
         self._table: Final = table
 
     def of(self, request: Request, lapse_code: str = "") -> Iterator[Leg]:
-        """The legs of a request or of its deal; with ``lapse_code``, only those that lapsed so."""
+        """Yields the transfers that a request or its deal was to make. With ``lapse_code``, a
+        deal's transfers count only if they lapsed with that code."""
         body = body_in(request)
         if body is None:
             return
@@ -111,7 +117,7 @@ def _lapses(
 
 
 def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
-    """A refusal or a lapse with the limit, if any, that the ledger's ``detail`` names."""
+    """Adds to a refusal or lapse the limit, if any, that the ledger's ``detail`` names."""
     act = replace(act, limit=limit_in(detail))
     if act.limit != HOLDERS:
         return act
@@ -128,7 +134,7 @@ def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
 
 
 def _with_purchase(act: Act, legs: Iterable[Leg], table: SettlementTable) -> Act:
-    """A refusal or a lapse with its buyer and amount, if only one delivery fits it."""
+    """Adds the buyer and the amount to a refusal or lapse, if only one delivery fits it."""
     purchases = {(leg.target, leg.amount) for leg in legs if leg.asset == act.series}
     if len(purchases) != 1:
         return act
@@ -139,7 +145,7 @@ def _with_purchase(act: Act, legs: Iterable[Leg], table: SettlementTable) -> Act
 
 
 def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) -> Act | None:
-    """The act that a receipt records, without its time; None for any other business."""
+    """The act that a receipt records, without its time; None for an ordinary transaction."""
     may_be_move = bool(table.moves) and receipt.type in tx.TRANSFERS
     is_done = receipt.code == OK and (receipt.type in RULINGS or may_be_move)
     if not (is_done or is_refusal(receipt.code)):
@@ -188,15 +194,15 @@ def _amounts(body: tx.Body | None, table: SettlementTable) -> tuple[AssetTotal, 
 
 
 def _merged(acts: Sequence[Act]) -> Act:
-    """One act for several alike. It names only the parties that they all share."""
+    """Merges similar acts into one. It names a sender or subject only if all have the same."""
 
     def shared(names: set[str]) -> str:
         return names.pop() if len(names) == 1 else ""
 
     totals = Counter[tuple[str, str]]()
     for act in acts:
-        for each in act.amounts:
-            totals[each.asset, each.unit] += each.amount
+        for part in act.amounts:
+            totals[part.asset, part.unit] += part.amount
     times_us = [act.first_us for act in acts if act.first_us is not None]
     return replace(
         acts[0],

@@ -1,4 +1,8 @@
-"""Counts the requests that a censoring fault kept out of the ledger."""
+"""Counts the requests that Byzantine validators kept out of the ledger, for the run's summary.
+
+A censor either leaves a request out of its proposals, or *deceives* the client with a reply that
+reports success before the request was executed. A ``FaultLine`` is one period of a fault.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,8 @@ from nodes.ledger.values.codes import OK
 from scenarios.faults.byzantine import ByzantineFault
 
 MOMENT_US: Final = 1_000_000
+"""A validator that attempts a double spend counts as a censor only if it delays a request this
+long."""
 
 
 def censored_in(
@@ -40,7 +46,7 @@ def _was_kept_out(
     if row.sent_us < period.from_us and row.batch and not fault.traits.TAKES_LEAD:
         return False  # a leader drops requests on arrival, so it may have had this one already
     censors = censorship.of(row, period.from_us, until_us, period.index)
-    # A double spend holds each payment for a moment, which is not worth telling beside it.
+    # An attempt to spend twice delays each payment briefly, which is not worth reporting as well.
     is_brief = fault.traits.CONFLICTS and censors.total() < MOMENT_US
     return bool(censors.keys() & period.nodes) and not is_brief
 

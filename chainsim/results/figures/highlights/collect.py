@@ -1,4 +1,11 @@
-"""Collects the ``Highlights`` of a run from its chain, its history and its tables."""
+"""Collects the ``Highlights`` of a run: the notable events that its summary stores and reports
+tell.
+
+They come from the run's chain, its history and its tables. A *step* is a planned transaction, a
+*row* of the settlement table is one movement of value, and an *order* is an authority's
+instruction, such as a freeze. Holdings are *stranded* if they are kept at an exchange whose licence
+is not in force. The ``Completion`` says whether the day's settlement completed despite outages.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +88,8 @@ def highlights_of(result: RunResult) -> Highlights:
     system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
     nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
     moves = (
-        Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
+        Move(move.at_us, move.node, move.city, move.node not in result.end.nodes)
+        for move in history.moves
     )
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     completion, omits_blocked = _completion(result)
@@ -138,6 +146,7 @@ def _oldest_open(result: RunResult) -> OpenRequest | None:
 
 
 def _attack_waits(result: RunResult) -> AttackWaits | None:
+    """How long requests waited during Byzantine attacks, and how long without the faults."""
     attacks = Spans.merged(_attack_spans(result))
     tables = result.measures.tables
     rows = list(_held_up(attacks, tables.of_workload.requests)) if attacks else []
@@ -157,13 +166,19 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
 def _attack_spans(result: RunResult) -> Iterator[tuple[int, int]]:
     """Yield the time from each attacker's first act to its last, and the outage in which it was
     then voted out. The fault may last much longer, and those quiet hours would hide the delay."""
-    hostile = {index for index, fault in enumerate(result.faults) if fault.deeds}
-    changes = [it for it in result.service.periods if it.reason.kind == "leader-abandoned"]
-    changes = [it for it in changes if hostile.issuperset(it.reason.faults)]  # no other cause
-    for deeds in (it for fault in result.faults for it in fault.deeds or () if it.counts):
+    byzantine = {index for index, fault in enumerate(result.faults) if fault.deeds}
+    changes = [
+        period for period in result.service.periods if period.reason.kind == "leader-abandoned"
+    ]
+    changes = [
+        period for period in changes if byzantine.issuperset(period.reason.faults)
+    ]  # no other cause
+    for deeds in (
+        record for fault in result.faults for record in fault.deeds or () if record.counts
+    ):
         last_us = deeds.last_us or 0
         yield deeds.first_us or 0, last_us + 1
-        change = next((it for it in changes if it.until_us > last_us), None)
+        change = next((period for period in changes if period.until_us > last_us), None)
         if change and deeds.has_led and deeds.node in change.reason.nodes:
             yield change.from_us, change.until_us
 
@@ -204,6 +219,7 @@ def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetT
 
 
 def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
+    """Counts the trades that were cancelled after a refused attempt to settle, by refusal code."""
     refusals: dict[str, str] = {}
     counts = Counter[str]()
     of_trades = (step for step in steps if step.type in ("DVP_SETTLE", "DVP_CANCEL"))
@@ -218,6 +234,7 @@ def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
 
 
 def _moved(table: SettlementTable) -> dict[Kind, int]:
+    """Counts, by kind, the settlements whose due date was moved."""
     # A coupon that is paid in batches has several rows.
     moved = {(row.kind, row.series, row.reference) for row in table.rows if row.due.is_moved}
     return dict(Counter(kind for kind, _, _ in sorted(moved)))
@@ -253,7 +270,8 @@ def _licence_changes(result: RunResult) -> list[LicenceChange]:
 def _left_behind(
     changes: Sequence[LicenceChange], table: SettlementTable
 ) -> Iterator[Custody[AssetTotal]]:
-    firms = {each.party for each in changes if each.state in LOST_LICENCES}
+    """Yields the final holdings at each custodian that lost its licence during the run."""
+    firms = {change.party for change in changes if change.state in LOST_LICENCES}
     if firms:
         balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
         yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)
@@ -291,6 +309,7 @@ def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:
 
 
 def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
+    """Yields the holdings that investors moved to each new custodian, in order of arrival."""
     arrivals = ((leg.target, leg.asset, leg.amount) for leg in table.moves)
     firms = {firm.custodian: firm for firm in _custody(arrivals, table)}
     in_order = dict.fromkeys(table.accounts[leg.target].custodian for leg in table.moves)
@@ -307,8 +326,10 @@ def _custody(
 
 
 def _completion(result: RunResult) -> tuple[Completion, bool]:
-    """Judge the rows that fell due on the days of the outages, except those that an order blocked.
-    Also return whether there are such rows."""
+    """Judges whether the settlements due on days with outages were completed.
+
+    Those that an authority's order blocked are left out; the second result says if there are any.
+    """
     if not result.clock.is_real:
         return "unknown", False
     table = result.measures.tables.settlements
@@ -334,13 +355,14 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
                     omits_blocked = True  # an authority meant it not to settle
                 else:
                     verdicts.add(_judged(part, table, stopped))
+    # ``Completion`` lists the verdicts in order of precedence.
     return min(verdicts, key=get_args(Completion).index), omits_blocked
 
 
 def _absences_of_opener(requests: Requests, stopped: Spans) -> Iterator[tuple[int, int]]:
-    """Yield the absences of the party that opens the days, if service stopped in them. Service
-    stops only at the next opening, but that party's other work is missing from the start.
+    """Yields the absences of the party that opens the business days, if service stopped in them.
 
+    Service stops only at the next opening, but that party's other work is missing from the start.
     So every day of such an absence counts as a day of the outage.
     """
     for client in {step.client for step in requests.planned if step.type == "DAY_OPEN"}:

@@ -1,4 +1,10 @@
-"""Completes the fault periods of a run's history with details from the scenario and the end."""
+"""Builds the summary's list of faults: one ``FaultLine`` for each period in which a fault was
+active.
+
+The run's history has the bare periods. This module adds details from the scenario, and corrects the
+times to when nodes really returned. A line's ``nothing`` says why the fault had no effect, and is
+empty if it had one. A fault is *untested* if it met no request and no outage.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +32,7 @@ from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
 
 _OF_REQUESTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
-"""The faults that consist of requests: those of an attacker, and changes of seats or keys."""
+"""The faults that consist of requests: an attacking client, and changes of validators or keys."""
 
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
@@ -60,8 +66,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
 
 
 def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
-    """Yield a crash or loss of power as it turned out: it ends early for nodes that a restart
-    revives, even at the instant at which it began."""
+    """Yields a fault's period, shortened for the nodes that a restart revived, even at the instant
+    of their crash or loss of power. Nodes that return at different times get separate lines."""
     by_end: dict[int | None, list[str]] = {}
     for node in line.nodes if line.kind in ("crash", "power-loss") else ():
         stops, down_us = history.stops.get(node, ()), line.from_us
@@ -69,8 +75,8 @@ def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
             # It strikes at a later write, if at all: in the first stop that no other fault began.
             others = (other for other in history.faults if other.index != line.index)
             begun = {other.from_us for other in others if node in other.nodes}
-            own = (stop.from_us for stop in stops if stop.from_us not in begun)
-            down_us = next((at_us for at_us in own if at_us >= line.from_us), NEVER_US)
+            unexplained_us = (stop.from_us for stop in stops if stop.from_us not in begun)
+            down_us = next((at_us for at_us in unexplained_us if at_us >= line.from_us), NEVER_US)
         back_us = down_us
         for stop in stops:
             if stop.from_us <= back_us < stop.until_us:
@@ -101,25 +107,30 @@ def revived_crashes(history: History) -> set[int]:
 
 
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
-    """The history's fault periods. A cut that is the reason for an outage, or for a node's move to
-    its standby site, has had an effect, even if no message was sent across it."""
+    """The history's fault periods, with ``nothing`` and ``untested`` brought up to date.
+
+    A cut link that explains an outage, or a node's move to its standby site, has had an effect,
+    even if no message was sent across it.
+    """
     lines = requests.history.fault_periods()
-    outages = [it for it in requests.service.periods if it.reason.cut_by]
+    outages = [period for period in requests.service.periods if period.reason.cut_by]
     moved_by: list[FaultLine] = []
     for move in requests.history.moves:
-        begun = (it for it in lines if move.node in it.nodes and it.from_us < move.at_us)
-        active = [it for it in begun if move.at_us < (it.until_us or NEVER_US)]
+        begun = (line for line in lines if move.node in line.nodes and line.from_us < move.at_us)
+        active = [line for line in begun if move.at_us < (line.until_us or NEVER_US)]
         if all(line.nothing for line in active):  # or else another fault explains the move
             moved_by += active
 
     def is_reason(line: FaultLine) -> bool:
-        during = (it for it in outages if it.until_us > line.from_us)
+        during = (outage for outage in outages if outage.until_us > line.from_us)
         return line in moved_by or any(
-            line.index in it.reason.cut_by and it.from_us < (line.until_us or NEVER_US)
-            for it in during
+            line.index in outage.reason.cut_by and outage.from_us < (line.until_us or NEVER_US)
+            for outage in during
         )
 
-    lines = tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
+    lines = tuple(
+        replace(line, nothing="") if line.nothing and is_reason(line) else line for line in lines
+    )
     tested = {line.index for line in lines if _is_tested(line, requests)}
     return tuple(line if line.index in tested else replace(line, untested=True) for line in lines)
 
@@ -149,8 +160,8 @@ def _has_after_effect(line: FaultLine, requests: Requests) -> bool:
     if not voters:
         return False
     for effect in voters.after_effects(line.nodes, line.from_us):
-        own = (other for other in requests.history.faults if effect.node in other.nodes)
-        if not any(line.from_us < other.from_us <= effect.from_us for other in own):
+        faults_of_node = (other for other in requests.history.faults if effect.node in other.nodes)
+        if not any(line.from_us < other.from_us <= effect.from_us for other in faults_of_node):
             return True
     return False
 

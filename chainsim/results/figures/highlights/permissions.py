@@ -1,4 +1,8 @@
-"""Derives the changes of licences and of the validator set, for the story and the dashboard."""
+"""Lists the changes of firms' licences and of the validator set, for the summary and the dashboard.
+
+One decision on a licence can take several LICENCE_SET transactions (*stages*), such as an
+application and its approval. These are shown as one change.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,8 @@ class LicenceChanges:
     def __init__(self) -> None:
         self.changes: Final[list[LicenceChange]] = []
         self._latest: Final[dict[str, tuple[LicenceChange, object]]] = {}
-        """Each firm's last change, with the verb or fault that caused it, if any."""
+        """Each firm's last change, with the scenario's action (verb) or fault that caused it, if
+        any."""
 
     def add(
         self, at_us: int, receipt: Receipt, body: LicenceSet, step: Submission | None

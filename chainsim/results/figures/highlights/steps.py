@@ -1,4 +1,8 @@
-"""Collects the highlights that tie receipts and settlements to the steps of the scenario."""
+"""Ties receipts and settlements to the scenario's verbs, so that the summary can name them.
+
+A *verb* is an action such as ``pay`` or ``issue``, which sends all the transactions that it needs.
+Each planned transaction is a *step*.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +18,11 @@ from scenarios.verbs.outcome import is_harmless
 
 
 def is_incidental(row: RequestRow, requests: Requests) -> bool:
-    """Whether a verb's request got a refusal that doesn't decide its outcome: that of a clean-up,
-    of a step that was given up, or of a price that the day has already."""
+    """Whether a request was refused in a way that doesn't decide its verb's outcome.
+
+    That is so for a clean-up after a failure, a step that was given up, and a price that the day
+    already has.
+    """
     if not row.code.startswith("E_"):
         return False
     is_fixed = verb_of(row) and is_harmless(row.type, row.code)
@@ -23,7 +30,7 @@ def is_incidental(row: RequestRow, requests: Requests) -> bool:
 
 
 def tallies(requests: Requests) -> tuple[StepTally, ...]:
-    """Count the receipts of verbs, and the refusals at a limit."""
+    """Counts the receipts that belong to a verb or name a limit, by type, code, verb and limit."""
     rows = (row for row in requests.rows if row.chain_code and not is_incidental(row, requests))
     counts = Counter((row.type, row.chain_code, verb_of(row), limit_in(row.detail)) for row in rows)
     return tuple(
@@ -34,7 +41,7 @@ def tallies(requests: Requests) -> tuple[StepTally, ...]:
 
 
 def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
-    """The settlements that a story can call by their verbs."""
+    """The groups of settlements that came only from verbs, and so can be named after them."""
     tables = result.measures.tables
     ids = {row.plan.verb.id for row in tables.requests.planned if row.plan and row.plan.verb}
     only_verbs: dict[VerbBusiness, bool] = {}
@@ -49,7 +56,7 @@ def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
 
 
 def early_refusals(result: RunResult) -> tuple[tuple[str, str], ...]:
-    """Each asset and code with which settlements failed only before the first fault began."""
+    """The (asset, refusal code) pairs whose failed settlements all came before the first fault."""
     table = result.measures.tables.settlements
     first_us = min((fault.from_us for fault in result.faults if fault.began), default=0)
     early, later = set[tuple[str, str]](), set[tuple[str, str]]()

@@ -1,4 +1,7 @@
-"""Finds the parties whose business waited for long while the network served the others."""
+"""Finds the parties whose requests waited long while the network served everyone else.
+
+That happens while a party is *absent*, for example because its client is down or cut off.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +17,12 @@ LONG_WAIT_US: Final = 60_000_000
 
 
 def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
-    """The parties whose own absence took over ``LONG_WAIT_US`` of a planned request's wait, the
-    longest wait first. An outage hits all parties and is told by itself, so it doesn't count."""
-    absent = {client: requests.service.lost_alone(own) for client, own in requests.absences.items()}
+    """The parties whose own absence added over ``LONG_WAIT_US`` to a planned request's wait, the
+    longest wait first. Outages of the whole network are reported separately, and don't count."""
+    absent = {
+        client: requests.service.lost_alone(absences)
+        for client, absences in requests.absences.items()
+    }
     waiting = defaultdict[tuple[str, str], list[RequestRow]](list)
     for row in requests.rows:
         if row.client not in absent or not row.plan or row.type in ROUTINE or row.is_credit:

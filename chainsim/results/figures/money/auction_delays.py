@@ -1,4 +1,8 @@
-"""Finds the auctions and offers that closed late, and the bids that came too late."""
+"""Finds the auctions and offers that closed late, and the bids that came too late.
+
+The operator closes a sale with a transaction. If a fault delays that transaction, bidding is in
+effect *extended*. ``market`` adds these findings to the summary's table of each auction.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ _TYPES: Final = types_of("auction", "bid", "offer")
 
 
 class AuctionDelays:
-    """The requests of each auction's close and bids, and the offers that were extended."""
+    """Indexes a run's closing requests and delayed bids by auction, and lists extended offers."""
 
     def __init__(self, requests: Requests, late_us: int) -> None:
         """A request is late if it waits longer than ``late_us``."""
@@ -36,7 +40,9 @@ class AuctionDelays:
         for row in requests.planned:
             if row.plan is None or row.plan.type not in _TYPES:
                 continue
-            if row.plan.verb:  # A verb states no time of closing, so it can't extend or miss one.
+            # A verb (a scenario's action such as ``issue``) states no time of closing, so it can't
+            # extend or miss one.
+            if row.plan.verb:
                 continue
             body = body_of(row.plan)
             if isinstance(body, tx.AuctionClose) and row.succeeded:
@@ -53,7 +59,7 @@ class AuctionDelays:
                 self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
 
     def added_to(self, auction: Auction, id_: str) -> Auction:
-        """The result of the auction ``id_``, with its extension and its late bids."""
+        """Returns ``auction``, whose id is ``id_``, with its extension and its late bids added."""
         close = self._closes.get(id_)
         if close is None or close.executed_us is None or close.offered_us is None:
             return auction

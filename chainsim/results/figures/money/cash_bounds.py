@@ -22,9 +22,10 @@ class Bounds(NamedTuple):
     """A party's need for opening cash in one currency, in minor units."""
 
     lower: int = 0
-    """The net debit at the close. With less, no order of settlement completes the day."""
+    """The net debit at the close. With less cash, the day's payments can't all settle in any
+    order."""
     upper: int = 0
-    """The largest net debit. With as much, no payment waits for cash."""
+    """The largest net debit during the day. With this much cash, no payment has to wait."""
 
 
 def liquidity_bounds(

@@ -1,4 +1,8 @@
-"""Traces the value that settled during one day, with the faults and without them."""
+"""Computes the data for a chart of the value settled during one day, with the faults and without.
+
+The run without faults is the *baseline*. The day shown is that on which the faults held up the most
+value (the peak of a ``HoldUp``). Each curve is reduced to ``MAX_POINTS`` points.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,7 @@ _SAMPLES: Final = 1000
 
 
 class _Settled:
-    """The running total of what one run settled in one unit of valuation."""
+    """The running total of what one run settled, in one currency or unconvertible asset."""
 
     def __init__(self, table: SettlementTable, unit: str, valuation: Valuation) -> None:
         self._valuation: Final = valuation
@@ -54,7 +58,8 @@ class _Settled:
 def curves(
     table: SettlementTable, undisturbed: SettlementTable, valuation: Valuation, clock: Clock
 ) -> Iterator[Curve]:
-    """Yield a curve for each of the table's ``hold_ups``, if days are real and anything settles."""
+    """Yields a curve for each of the table's ``hold_ups``, if days last 24 hours and anything
+    settles."""
     if not clock.is_real:
         return
     for hold_up in table.hold_ups:
@@ -103,7 +108,8 @@ def _curve(
 
 
 def _chosen_day(hold_up: HoldUp, baseline: _Settled, clock: Clock) -> range:
-    """The times of the day of the peak or, without one, of the first of the busiest days."""
+    """The time range of the day with the hold-up's peak; without a peak, of the first busiest
+    day."""
 
     def day_at(at_us: int) -> range:
         _, start_us, length_us = clock.timetable.day_at(at_us)
@@ -119,8 +125,11 @@ def _chosen_day(hold_up: HoldUp, baseline: _Settled, clock: Clock) -> range:
 
 
 def _simplified(samples: Sequence[CurvePoint], fixed_us: set[int]) -> tuple[CurvePoint, ...]:
-    """Keep the samples at ``fixed_us``, and then always the one that straight lines between the
-    kept ones miss most (Ramer-Douglas-Peucker). The corners of jumps therefore come first."""
+    """Reduces samples to ``MAX_POINTS`` (Ramer-Douglas-Peucker).
+
+    Starts with those at ``fixed_us``, and repeatedly adds the sample that is farthest from the
+    straight lines between the kept ones. The corners of jumps therefore come first.
+    """
 
     @cache
     def worst(first: int, last: int) -> tuple[int, int]:

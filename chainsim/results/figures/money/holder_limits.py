@@ -1,4 +1,7 @@
-"""Finds the limits on holders that a run ends above."""
+"""Finds the limits on holders that are exceeded at the end of a run, for its summary.
+
+A bond series can limit, for example, its number of holders or the share that one may hold.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,10 @@ from nodes.ledger.values.codes import OK
 
 
 def above_limits(books: Books, chain: Sequence[Block]) -> Iterator[HolderLimit[AssetTotal]]:
-    """The exceeded limits after a chain. Its ``books`` exist even if all validators are down."""
+    """Yields the limits that are exceeded after the last block of ``chain``.
+
+    ``books`` is the checks' own copy of the balances, which exists even if all validators are down.
+    """
 
     def total(minor: int, asset: str) -> AssetTotal:
         return AssetTotal(asset, unit_of(books.securities[asset].terms), minor)
@@ -36,7 +42,7 @@ def above_limits(books: Books, chain: Sequence[Block]) -> Iterator[HolderLimit[A
 
 
 def history_of(chain: Iterable[Block]) -> Iterator[Accepted]:
-    """The history of all series in some blocks."""
+    """Yields each successful receipt of some blocks, in the form that ``limits_of`` reads."""
     for block in chain:
         for receipt in all_receipts(block):
             if receipt.code != OK:

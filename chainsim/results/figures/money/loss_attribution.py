@@ -1,7 +1,9 @@
-"""Sorts the rows that failed, were late or were delayed by their origin and their reason.
+"""Groups the settlements (*rows*) that failed, were late or were delayed, for the summary.
 
-A row is put down to the faults only by comparing it with its twin in the run without faults. Its
-``Ground`` comes from its own record, so it is known without that run, and never names a fault.
+Each group is a ``Setback``. Its *origin* is ``faults``, or ``anyway`` if it also happens without
+them. That is decided only by comparing a row with its *twin*, the same settlement in the run
+without faults. Its *ground* is the reason on the row's own record, such as a refusal or a wait in
+the queue. A ground is known without the second run, and never names a fault.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ from chainsim.support.text.prose import MAX_NAMED
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
-"""The kinds of business that have a row for each holder or bidder."""
+"""The kinds of settlement that have a row for each holder or bidder."""
 
 
 class Portion(NamedTuple):
@@ -129,7 +131,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
 
     cause = plain_cause(twin.cause)
     if cause and cause.move and row.settled_us is not None:
-        cause = plain_cause(cause.delay or None)  # The move explains the account, and no delay.
+        # A change of custodian explains only why the account differs, so use the delay's cause.
+        cause = plain_cause(cause.delay or None)
     if twin.cause and twin.prolonged_by:  # both an outage and an absence may have held it up
         cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
     caused = whole._replace(origin="faults", cause=cause)
@@ -156,7 +159,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
 
 
 def plain_cause(cause: Cause | None) -> Cause | None:
-    """A cause without the way in which an outage took effect; None if it is unknown."""
+    """Simplifies a cause: a deadline missed or a step unfinished in an outage becomes just
+    "outage". None if the cause is unknown."""
     if cause is None or cause.kind == "unknown":
         return None
     if cause.outage and cause.kind in ("outage", "deadline", "unfinished"):
@@ -209,8 +213,8 @@ def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
 
 
 def _ground_of_portion(part: Portion, table: SettlementTable) -> tuple[Ground, str]:
-    """The reason for a portion. An outage can keep a payment from the ledger, so that is no known
-    reason for a setback that the run without faults has too."""
+    """The ground of a portion, as ``ground_of`` gives it. "Not received" suggests an outage, so it
+    becomes "unknown" for a setback that the run without faults has too."""
     ground, code = ground_of(part.row, table)
     if part.origin == "anyway" and ground == "not-received":
         return "unknown", ""

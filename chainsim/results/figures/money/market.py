@@ -1,4 +1,8 @@
-"""Summarises the DvP trades and auctions of a chain from its receipts."""
+"""Summarises a chain's auctions and its trades (DvP, delivery versus payment) from its receipts.
+
+If a scenario replays the bids of a real auction, each row shows the ledger's figures beside those
+that the central bank published in its *log* of bids.
+"""
 
 from __future__ import annotations
 
@@ -140,7 +144,7 @@ def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
     assumes full payment, so cash columns are dropped from the first bid not paid in full."""
     rows = csv.DictReader(data_text(f"{log}-bids.csv").splitlines())
     published = {int(row["bid_no"]): row for row in rows}
-    for row in dropwhile(lambda it: it.in_full, report.rows):
+    for row in dropwhile(lambda bid: bid.in_full, report.rows):
         for name in CASH:
             published.get(row.bid_no, {}).pop(name, None)
     return published
@@ -148,9 +152,8 @@ def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
 
 def _row(row: BidRow, published: dict[str, str], places: int) -> AuctionRow:
     # Another bid may reuse the number; only the logged bid has published figures.
-    same = published.get("bid_amount_pkr_m") == str(row.bid_amount_pkr_m) and published.get(
-        "bid_price_per_100"
-    ) == str(row.bid_price_per_100)
+    same_amount = published.get("bid_amount_pkr_m") == str(row.bid_amount_pkr_m)
+    same = same_amount and published.get("bid_price_per_100") == str(row.bid_price_per_100)
     return AuctionRow(
         bid=str(row.bid_no),
         bidder=row.dealer,

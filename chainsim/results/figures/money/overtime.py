@@ -1,7 +1,8 @@
-"""Derives a run's ``Extension`` from the rows that were outstanding at a close.
+"""Finds how long the business day had to stay open after its close for all settlements to finish.
 
-The ledger accepts transactions at any time, so an extension changes only when rows are due, and not
-when they settle. One run therefore tells exactly what any other extension would have saved.
+That extra time is an ``Extension``, and a *row* is one settlement. The ledger accepts transactions
+at any time, so an extension changes only when rows are due, and not when they settle. One run
+therefore tells exactly what any other extension would have saved.
 """
 
 from __future__ import annotations
@@ -14,8 +15,8 @@ from chainsim.results.values.money.totals import COLUMN_OF
 
 
 def _is_no_better_without_faults(row: Movement, limit_us: int, tolerance_us: int) -> bool:
-    """Whether a late or failed row says nothing about the remedy for the faults: its twin is as
-    late, or has not settled by ``limit_us``, the end of the longest extension."""
+    """Whether a late or failed row fares no better in the run without faults: there it is as late,
+    or has not settled by ``limit_us``, the end of the longest possible extension."""
     if row.outcome not in BREACHES:
         return False
     sooner_us = limit_us

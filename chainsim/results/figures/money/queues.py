@@ -1,4 +1,9 @@
-"""Measures queued payments and matched trades from receipts: outcomes, waits and liquidity."""
+"""Measures queued payments and matched trades from receipts: outcomes, waits and liquidity.
+
+Both wait in the ledger's queues until they can be funded. A *netting* settles several queued
+payments at once. It counts as an *offset* if they were gridlocked, so that they could not have
+settled one by one.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +53,7 @@ class QueueMeter:
         """The payments of the latest netting, until all ``_netting_size`` have their receipts."""
         self._netting_size = 0
         self._offsets: Final = Counter[str]()
+        """Currency -> the number of nettings that resolved a gridlock."""
         self._counts: Final = Counter[tuple[str, str]]()
         self._waits_us: Final = defaultdict[str, list[int]](list)
         self._value: Final = Counter[str]()
@@ -77,7 +83,8 @@ class QueueMeter:
                 self._settle(dict(receipt.data))
 
     def refuse(self, receipt: Receipt) -> None:
-        """Count a refusal at the entry of a queue, unless it was only that of a repeat."""
+        """Counts a transaction that a queue refused to admit, unless it was refused as a
+        duplicate."""
         if receipt.type in _ENTRIES and receipt.code not in (E_DUP, E_NONCE):
             self._counts[_ENTRIES[receipt.type], "refused"] += 1
 

@@ -1,7 +1,8 @@
-"""Reads the table of settlements again and again during a run, without its finished payments.
+"""Keeps the table of settlements up to date while a run is under way, for the live view.
 
-A payment that has ended on the ledger never changes, so it is judged once and then left out. One
-read therefore costs as much as the open payments and the plan's other steps, such as bids.
+Rebuilding the whole table for each frame would be slow. A payment that has ended on the ledger
+never changes, so it is judged once and then left out. One read therefore costs only as much as the
+open payments and the other planned transactions (*steps*), such as bids.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from chainsim.results.values.money.totals import COLUMNS, Line, Part, Settlement
 from chainsim.results.values.spans import Spans
 
 LOOK_AHEAD: Final = 20
-"""The number of payments that have a row before they are due."""
+"""The number of upcoming payments that get a row before they are due."""
 _PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed")
 
 
@@ -36,7 +37,7 @@ class Update(NamedTuple):
     table: SettlementTable
     """The remaining rows."""
     steps: Mapping[int, RequestRow]
-    """The steps of all these rows and those that move no value, by position in the plan."""
+    """The steps behind these rows, and the steps that move no value, by position in the plan."""
     money: Settlements
     """The totals by asset of the whole run so far, without details."""
 
@@ -53,17 +54,21 @@ class RunningTable:
         self._payments: Final = [n for n, step in enumerate(steps) if step.type in PAYMENTS]
         self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
         self._admitted = 0
+        """How many of ``_payments`` have been taken into the table."""
         self._current: Final = set(range(len(steps))).difference(self._payments)
+        """The positions in the plan of the steps that a read must look at."""
         self._ended: list[Movement] = []
         """The rows that have ended on the ledger, except for finished payments."""
         self._seen: Final = [0] * len(settlements.ended)
+        """For each list in ``settlements.ended``, how many of its rows have been taken in."""
         self.finished: Final[list[Movement]] = []
         """All finished payments."""
         self._totals: tuple[Line, ...] = ()
         self._without_deadline = 0
 
     def read(self, now_us: int) -> Update:
-        """Reads the table at the present time. The audit must have caught up with the chain."""
+        """Reads the table at the present time. The checks' audit of the ledger must have processed
+        all blocks so far."""
         self._admit(now_us)
         verbs = {position: self._step(position) for position in self._verbs}
         rows = list(verbs.values())  # A verb's start depends on finished payments too.
@@ -103,6 +108,7 @@ class RunningTable:
             self._seen[number] = len(rows)
 
     def _step(self, position: int) -> RequestRow:
+        """The current row of the step at a position of the plan: sent, held back or dropped."""
         log, planned = self._log, self._requests.planned[position]
         if ticket := log.steps.get(position):
             return replace(log.rows[ticket], plan=planned.plan, type=planned.type)

@@ -1,10 +1,11 @@
-"""Finds the periods in which a vault said that its stock didn't cover a commodity's tokens.
+"""Finds the *shortfalls* of a run: periods in which a vault held less of a commodity, such as gold,
+than there were tokens for it.
 
 A vault states its stock in two ways. The ledger records a VAULT_REPORT of any size, but refuses a
 VAULT_ATTEST below the supply. That refusal still tells what the vault has, so it counts here.
 
 A report takes effect here when the vault counted, even if it reached the ledger late or never. So
-the business that overtook it belongs to the shortfall. An attestation counts as of its arrival.
+trades made in the meantime belong to the shortfall. An attestation counts as of its arrival.
 """
 
 from __future__ import annotations
@@ -175,24 +176,26 @@ class _Vaults:
     def __init__(self, units: Mapping[str, str], counts: Iterable[_Count]) -> None:
         self._units: Final = units
         self._ahead: Final = defaultdict[str, deque[_Count]](deque)
-        """By series: the reported counts that have not taken effect yet, in order of time."""
+        """Series -> the reported counts that have not taken effect yet, in order of time."""
         for count in sorted(counts, key=lambda count: count.at_us):
             self._ahead[count.statement.series].append(count)
         self._counted_us: Final = Counter[str]()
-        """By series: the time of the last reported count that has taken effect."""
+        """Series -> the time of the last reported count that has taken effect."""
         self._latest: Final[dict[str, _Count]] = {}
         self.stock: Final[dict[str, int]] = {}
-        """Negative if the ledger has let holders redeem more than the vault had."""
+        """Series -> its stock; negative if holders have redeemed more than the vault had."""
         self._redeemed: Final = Counter[str]()
         self._changed_us: Final = Counter[str]()
-        """By series: when its stock or supply last changed."""
+        """Series -> when its stock or supply last changed."""
         # A commodity is never given at genesis, and is minted only after a statement.
         self._supply: Final = Counter[str]()
         self.lasting: Final[dict[str, Shortfall]] = {}
+        """Series -> its shortfall that is not over yet."""
         self.ended: Final[list[Shortfall]] = []
 
     def take_counts(self, now_us: int) -> None:
-        """Apply the counts up to a time. Each also follows the redemptions that it includes."""
+        """Applies the reported counts up to ``now_us``. A count waits until the chain has reached
+        the redemptions that it includes."""
         for series, counts in self._ahead.items():
             while counts and counts[0].at_us <= now_us:
                 included = counts[0].statement.redeemed or 0
@@ -247,7 +250,7 @@ class _Vaults:
             shortfall = shortfall or Shortfall(lowest=backing, max_missing=0, from_us=at_us)
             self.lasting[series] = replace(
                 shortfall,
-                lowest=min(shortfall.lowest, backing, key=lambda each: each.backed_ppm),
+                lowest=min(shortfall.lowest, backing, key=lambda candidate: candidate.backed_ppm),
                 max_missing=max(shortfall.max_missing, supply - stock),
                 overdrawn=max(shortfall.overdrawn, -stock),
                 is_recorded=shortfall.is_recorded or count.is_recorded,

@@ -1,4 +1,8 @@
-"""Condenses obligations, or all settlements, to totals and the worst rows."""
+"""Condenses rows of the settlement table to totals and a short list of the worst rows.
+
+The summary uses this for all settlements, and separately for *obligations*, the payments that are
+owed, such as coupons. A ``Movement`` has one amount per account: a coupon has one for each holder.
+"""
 
 from __future__ import annotations
 
@@ -98,10 +102,11 @@ def late_coupon_days(rows: Iterable[Movement], day_us: int) -> int:
     for row in rows:
         if row.kind == "coupon":
             key = (row.series, row.reference)
+            # A late or failed coupon counts as at least 1 microsecond late, and so as a day.
             longest_us[key] = max(
                 longest_us[key], row.lateness.business_us, row.outcome in BREACHES
             )
-    return sum(-(-us // day_us) for us in longest_us.values())
+    return sum(-(-us // day_us) for us in longest_us.values())  # each rounded up
 
 
 def in_turns(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
@@ -110,10 +115,16 @@ def in_turns(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
 
 
 def _worst(rows: Sequence[Movement], day_us: int, by_value: bool) -> Iterator[Obligation]:
-    """The rows of the longest delay and then the largest amount, or each asset's largest rows."""
+    """Yields up to ``MAX_WORST`` rows: those with the longest delay and then the largest amount or,
+    with ``by_value``, the largest of each asset in turn."""
     ranks: dict[str, list[tuple[int, int, int, str]]] = defaultdict(list)
     for place, row in enumerate(rows):
-        wait_us = 0 if by_value else (row.delay_us or 0) if row.is_delayed else row.lateness.us
+        if by_value:
+            wait_us = 0
+        elif row.is_delayed:
+            wait_us = row.delay_us or 0
+        else:
+            wait_us = row.lateness.us
         value = row.value if by_value else row.amounts.get
         keys = ((-wait_us, -(value(account) or 0), place, account) for account in row.amounts)
         ranks[row.asset if by_value else ""] += nsmallest(MAX_WORST, keys)

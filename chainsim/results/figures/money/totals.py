@@ -1,4 +1,10 @@
-"""Condenses the table of settlements to totals by asset and by party, in linear time."""
+"""Condenses the table of settlements to the summary's totals by asset and by party, in linear time.
+
+A *row* is one settlement. A ``Line`` of totals has *parts*: the value due, a *column* for each
+outcome (such as late or failed), and subtotals. ``late_anyway``, for example, is what is late in
+the run without faults too. An *order* is an authority's instruction, such as a freeze; a row
+*escapes* it if the row settles only because of the faults.
+"""
 
 from __future__ import annotations
 
@@ -49,15 +55,16 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
     due = [row for row in table.rows if row.outcome in COLUMN_OF]
     entries: dict[str, list[_Entry]] = defaultdict(list)
     exchanges = Counter[Part]()
+    """Counts the trades of one currency for another, which appear in the totals of both."""
     for row in due:
         if row.is_routine_refund:
             continue
-        own: tuple[Part, ...] = ("due", COLUMN_OF[row.outcome])
-        own += ("delayed",) if row.is_delayed else ()
+        row_parts: tuple[Part, ...] = ("due", COLUMN_OF[row.outcome])
+        row_parts += ("delayed",) if row.is_delayed else ()
         if row.kind == "refund" and row.outcome == "late":
-            own += ("late_refunds",)
+            row_parts += ("late_refunds",)
         for account in row.amounts:
-            parts = (*own, *_attribution(row, account)) if is_compared else own
+            parts = (*row_parts, *_attribution(row, account)) if is_compared else row_parts
             harm = (other.harm or 0) if (other := row.comparisons.get(account)) else 0
             entry = _Entry(row, row.value(account), _sides(row, account), parts, harm)
             entries[row.asset].append(entry)
@@ -132,7 +139,8 @@ def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
 
 
 def _sides(row: Movement, account: str) -> tuple[str, str]:
-    """A mint or burn counts for its one account on both sides; unsold securities have no payer."""
+    """The (paying, receiving) accounts of a row. A mint or burn has its one account on both sides,
+    and unsold securities have no payer."""
     debtor, creditor = row.responsible(account), row.sides(account)[1]
     return debtor or (creditor if row.kind == "mint" else ""), creditor or debtor
 
@@ -156,6 +164,7 @@ def _by_party(
     followed by a line for the others. Unsold securities come before the payers."""
     for asset, group in entries.items():
         by_party: dict[str, list[_Entry]] = defaultdict(list)
+        # Each party's value that was late or failed, that was only delayed, and the rest.
         ranks: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
         for entry in group:
             # New units have no payer, and withdrawn ones no payee.
@@ -194,9 +203,9 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     for row, cause, value in [caused for caused in rows if caused[0].outcome in BREACHES] or rows:
         values[row.asset][cause] += value
     shares, first = Counter[Cause](), dict[Cause, Cause]()
-    for own in values.values():
-        total = own.total()
-        for cause, value in own.items():
+    for by_cause in values.values():
+        total = by_cause.total()
+        for cause, value in by_cause.items():
             first.setdefault(cause.root, cause)
             shares[cause.root] += value * PPM // total
     return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
@@ -205,12 +214,16 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
 def usage(table: SettlementTable, further: Iterable[PartyDay] = ()) -> Iterator[Usage]:
     """Yield the liquidity of each day, party and currency that had a net debit in either run,
     or is among ``further``."""
-    own, other = table.liquidity, table.baseline_liquidity
-    keys = {*own, *(other or ()), *further}
+    actual, baseline = table.liquidity, table.baseline_liquidity
+    keys = {*actual, *(baseline or ()), *further}
     for key in sorted(keys, key=lambda key: (key[0] or date.min, key[1:])):
-        before = None if other is None else other.get(key, 0)
+        before = None if baseline is None else baseline.get(key, 0)
         yield Usage(
-            date=key[0], party=key[1], currency=key[2], used=own.get(key, 0), baseline_used=before
+            date=key[0],
+            party=key[1],
+            currency=key[2],
+            used=actual.get(key, 0),
+            baseline_used=before,
         )
 
 

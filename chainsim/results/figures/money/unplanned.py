@@ -1,7 +1,8 @@
 """Finds the coupons and redemptions that fall due in the time that ``--fault`` adds to a run.
 
-The workloads are planned only for the scenario's own duration, so that the fault doesn't change the
-business. These payments are therefore in no table of settlements.
+That command-line option can make a run longer than its scenario. Transactions are still planned
+only for the scenario's own duration, so that the fault doesn't change what parties do. These
+payments are therefore never sent, and the summary lists them separately.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from scenarios.schema import Scenario
 def unplanned_payments(
     scenario: Scenario, service: Service, books: Books, obligations: Obligations
 ) -> Iterator[UnplannedPayment]:
-    """Yield the payments of outstanding series whose business begins after the plan has ended,
-    and before the run has."""
+    """Yields the payments on outstanding bonds that fall due after the end of the plan, but before
+    the end of the run."""
     if not (service.lengthened_from_us and scenario.plan_until):
         return
     clock = clock_of(scenario)

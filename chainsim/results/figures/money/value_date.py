@@ -23,8 +23,8 @@ from scenarios.values.money import NO_DECIMALS, Decimals
 def value_date(
     rows: Iterable[Movement], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
 ) -> ValueDate:
-    """Count rows as on time, late, refused or unsettled on their due day. An open row is waiting if
-    it was meant to settle by ``end_us``; others don't count yet."""
+    """Counts settlements as on time, late, refused or unsettled on their due day. One that is still
+    open counts as waiting if it was meant to settle by ``end_us``, and otherwise not at all."""
     counts, payments = Counter[str](), []
     for row in rows:
         if row.outcome != "open" or _is_awaited(row, clock, end_us):
@@ -66,7 +66,7 @@ def _missed_close(payments: Sequence[Movement], tokens: Decimals) -> MissedClose
     for row in missed:
         if row.plan.origin and row.plan.origin.plan:
             sent[row.plan.origin.plan.party].append(row)
-    payers = (Payer(party=id_, count=len(own), amounts=_cash(own)) for id_, own in sent.items())
+    payers = (Payer(party=id_, count=len(rows), amounts=_cash(rows)) for id_, rows in sent.items())
     unsettled = [row for row in missed if row.settled_us is None]
     return MissedClose(
         count=len(missed),

@@ -7,8 +7,9 @@ tolerated, one Byzantine leader is enough for a fork, because followers believe 
 A coalition of ``f + 1`` can also take the lead: its members call for the next view that one of them
 leads, and honest validators must join, since they take one of the callers to be honest.
 
-Under ``consensus.leaders``, it also matters which seats a coalition has. With those of all leaders,
-it decides alone what is proposed. With none of them, it can only withhold votes and depose leaders.
+If ``consensus.leaders`` restricts who may lead, it also matters which validators a coalition has.
+With all leaders, it alone decides what is proposed. With none, it can only withhold votes and
+depose leaders.
 """
 
 from __future__ import annotations
@@ -62,6 +63,7 @@ class Goal(Enum):
     FAKE_PAYMENT = "fake_payment"
     """Make a client accept the confirmation of a payment that never ran."""
     SURVIVE_BY_NOT_SIGNING = "survive_by_not_signing"
+    """Prevent a member's removal, by withholding the signatures that it needs."""
     SURVIVE_VOTE = "survive_vote"
     """Prevent a member's removal, by not signing it or by keeping it out."""
     SURVIVE_REVOCATION = "survive_revocation"
@@ -103,7 +105,8 @@ class Threshold(msgspec.Struct, frozen=True):
     """The largest coalition that leaves the honest validators at which the goal aims, if any."""
 
     def at_most(self, members: int) -> Threshold:
-        """The threshold if ``members`` validators have another, certain way to the goal."""
+        """The threshold, lowered because ``members`` validators can certainly reach the goal in
+        another way."""
         possible = min(self.possible or members, members)
         return replace(self, possible=possible, certain=min(self.certain or members, members))
 
@@ -166,7 +169,7 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
 
 
 def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
-    """Those of the validators ``ids`` that may lead on the scenario's chain, in their order of
+    """The validators among ``ids`` that may lead on the scenario's chain, in their order of
     turns."""
     return keyless_committee(scenario).keyless_successor(0, ids).leaders
 
@@ -199,8 +202,8 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     """The threshold of each goal among ``n`` validators with the scenario's settings, if all
     may lead. That of a faked payment holds only for clients without entry nodes.
 
-    With two of six, the honest validators are still a quorum, so the coalition must depose each
-    honest leader before that leader commits a block.
+    With two of six, for example, the honest validators are still a quorum. To keep a request out,
+    the coalition must then depose each honest leader before that leader commits a block.
 
     Without QBFT's ``early_round_change``, a coalition can't force a view change: it needs n - Q + 1
     members to keep a request out, and can fork only when it is a member's turn to lead. With
@@ -267,7 +270,7 @@ def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
     """The fewest cities in which ``n`` validators keep a quorum after the loss of any one city;
     None if the quorum needs every validator."""
     spare = to_halt(n, fault_model) - 1
-    return -(-n // spare) if spare else None
+    return -(-n // spare) if spare else None  # rounded up
 
 
 def smallest(
@@ -279,20 +282,22 @@ def smallest(
     ``leading`` has the groups of all leaders, if those suffice too.
     """
     counts = Counter(groups)
-    found: list[Coalition] = []
+    coalitions: list[Coalition] = []
     for size in range(1, min(len(counts), needed, MAX_GROUPS) + 1):
         if sum(count for _, count in counts.most_common(size)) < needed:
             continue
         for chosen in combinations(sorted(counts), size):
             members = sum(counts[group] for group in chosen)
             if needed <= members < needed + min(counts[group] for group in chosen):
-                found.append(Coalition(chosen, members))
+                coalitions.append(Coalition(chosen, members))
     sufficient = set(leading)
-    if sufficient and not any(sufficient.issuperset(each.groups) for each in found):
-        found = [each for each in found if not sufficient.issubset(each.groups)]
+    if sufficient and not any(sufficient.issuperset(coalition.groups) for coalition in coalitions):
+        coalitions = [
+            coalition for coalition in coalitions if not sufficient.issubset(coalition.groups)
+        ]
         members = sum(counts[group] for group in sufficient)
-        found.append(Coalition(tuple(sorted(sufficient)), members))
-    return tuple(sorted(found, key=lambda c: (len(c.groups), c.members, c.groups)))
+        coalitions.append(Coalition(tuple(sorted(sufficient)), members))
+    return tuple(sorted(coalitions, key=lambda c: (len(c.groups), c.members, c.groups)))
 
 
 def closest(
@@ -312,10 +317,12 @@ def closest(
         # A script can add a validator that runs no node.
         members = [nodes.get(id_) or Validator(id=id_, city="") for id_ in ids]
         if group in ROLES:
-            return Counter(it.role for it in members if it.role == group and it.id in nodes)
+            return Counter(
+                member.role for member in members if member.role == group and member.id in nodes
+            )
         if group == "owner":
             return Counter(map(owner_of, members))
-        return Counter(it.city or f"{it.id} (no city)" for it in members)
+        return Counter(member.city or f"{member.id} (no city)" for member in members)
 
     shares = []
     for committee in committees:

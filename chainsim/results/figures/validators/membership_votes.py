@@ -1,4 +1,8 @@
-"""Finds the changes of membership that depended on the signatures of Byzantine validators."""
+"""Finds the changes of the validator set that depended on the signatures of Byzantine validators.
+
+A quorum of validators must sign each VALIDATOR_UPDATE. A Byzantine coalition can therefore block
+one by not signing, or tip one by signing. The run's summary lists both cases.
+"""
 
 from __future__ import annotations
 

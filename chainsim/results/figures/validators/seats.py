@@ -1,4 +1,5 @@
-"""The membership periods and final state of each validator."""
+"""Builds the summary's table of nodes: each node's final state, and the ranges of block heights
+(*terms*) in which it was a validator."""
 
 from __future__ import annotations
 
@@ -17,8 +18,8 @@ from scenarios.schema import Scenario, Validator
 def lines(
     scenario: Scenario, epochs: Iterable[tuple[Sequence, Committee]], end: RunEnd
 ) -> tuple[tuple[NodeLine, ...], tuple[NodeLine, ...]]:
-    """Summary rows with the final state of each past or present validator, in joining order, and
-    of each other node that keeps a ledger."""
+    """Two groups of summary rows: all past and present validators, in joining order, and the other
+    nodes that keep a ledger."""
     known, members = {node.id: node for node in all_ledger_nodes(scenario)}, terms(epochs)
 
     def line(id_: NodeId) -> NodeLine:
@@ -47,16 +48,16 @@ def lines(
 
 def terms(epochs: Iterable[tuple[Sequence, Committee]]) -> dict[NodeId, tuple[Term, ...]]:
     """Each validator's membership periods, in joining order. A key rotation doesn't end one."""
-    found: dict[NodeId, tuple[Term, ...]] = {}
-    sitting: tuple[NodeId, ...] = ()
+    terms_by_node: dict[NodeId, tuple[Term, ...]] = {}
+    previous_ids: tuple[NodeId, ...] = ()
     for height, committee in epochs:
-        for id_ in sitting:
+        for id_ in previous_ids:
             if id_ not in committee:
-                *before, last = found[id_]
+                *before, last = terms_by_node[id_]
                 ended = Term(from_height=last.from_height, until_height=height - 1)
-                found[id_] = (*before, ended)
+                terms_by_node[id_] = (*before, ended)
         for id_ in committee.ids:
-            if id_ not in sitting:
-                found[id_] = (*found.get(id_, ()), Term(from_height=height))
-        sitting = committee.ids
-    return found
+            if id_ not in previous_ids:
+                terms_by_node[id_] = (*terms_by_node.get(id_, ()), Term(from_height=height))
+        previous_ids = committee.ids
+    return terms_by_node

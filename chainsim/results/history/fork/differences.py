@@ -1,4 +1,9 @@
-"""Compares the transactions and balances of a fork's branches, from their blocks' receipts."""
+"""Compares the branches of a fork: which transactions and balances differ, and what was spent
+twice.
+
+Everything is derived from the receipts in the branches' blocks. ``split`` is the first height at
+which the branches have different blocks.
+"""
 
 from __future__ import annotations
 
@@ -49,11 +54,12 @@ def differences_of(
         and not tree.errors
     ):
         return None  # the states differ in a way that no posting shows
-    if any(sum(1 for _ in tree.lineage(split - 1, it.parent)) < split - 1 for it in rivals):
+    # Balances can be computed only if all blocks before the split are known.
+    if any(sum(1 for _ in tree.lineage(split - 1, header.parent)) < split - 1 for header in rivals):
         return None
     # A short branch that was abandoned must not hide what the remaining ones dispute.
-    held = {branch: blocks for branch, blocks in branches.items() if branch.validators}
-    branches = held if len(held) > 1 else branches
+    with_validators = {branch: blocks for branch, blocks in branches.items() if branch.validators}
+    branches = with_validators if len(with_validators) > 1 else branches
     length = min(map(len, branches.values()))
     compared = [blocks[:length] for blocks in branches.values()]
     shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
@@ -64,7 +70,7 @@ def differences_of(
     return Differences(
         branches=tuple(branch.name for branch in branches),
         height=split + length - 1,
-        balances=tuple(sorted(balances, key=lambda it: -_at_stake(it, units, valuation))),
+        balances=tuple(sorted(balances, key=lambda balance: -_at_stake(balance, units, valuation))),
         transactions=tuple(_transactions(compared)),
         later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
         units=units,
@@ -90,15 +96,16 @@ def _spent_twice(
     # Equal payments on two branches are one, even if it was sent again under another number.
     moves = Counter[tuple[str, tuple[Posting, ...]]]()
     for blocks in branches:
-        moves |= Counter((it.type, it.postings) for it in receipts_of(blocks))
-    left = +shared
+        moves |= Counter((receipt.type, receipt.postings) for receipt in receipts_of(blocks))
+    remaining = +shared
     for type_, postings in moves.elements():
         # Other debits may be two versions of one settlement, so they prove nothing.
         is_payment = type_ in PAYMENTS and len(postings) == 2
-        for it in postings:
-            if is_payment or it.delta > 0:
-                left[it.account, it.asset, it.partition] += it.delta
-    for (account, asset, _), minor in (-left).most_common():
+        for posting in postings:
+            if is_payment or posting.delta > 0:
+                remaining[posting.account, posting.asset, posting.partition] += posting.delta
+    # Negating a Counter keeps only the negative balances, as positive amounts.
+    for (account, asset, _), minor in (-remaining).most_common():
         yield account, asset, minor
 
 
@@ -117,7 +124,7 @@ def _balances(
     shared: Counter[BalanceKey], changes: Sequence[Counter[BalanceKey]], books: Books
 ) -> Iterator[DisputedBalance]:
     for key in sorted(set().union(*changes)):
-        amounts = tuple(shared[key] + own[key] for own in changes)
+        amounts = tuple(shared[key] + branch_changes[key] for branch_changes in changes)
         if len(set(amounts)) > 1:
             account = books.accounts.get(key[0])
             yield DisputedBalance(*key, account.owner if account else "", amounts)
@@ -146,8 +153,10 @@ def _results(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
 def _transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
     results = [_results(blocks) for blocks in branches]
     for key in sorted(set().union(*results)):
-        receipts = [own.get(key) for own in results]
+        receipts = [branch_results.get(key) for branch_results in results]
         # A receipt's place in its block is no part of its result.
         outcomes = {receipt and (receipt.code, receipt.postings) for receipt in receipts}
         if len(outcomes) > 1:
-            yield DisputedTransaction(*key, tuple(it.code if it else None for it in receipts))
+            yield DisputedTransaction(
+                *key, tuple(receipt.code if receipt else None for receipt in receipts)
+            )

@@ -1,4 +1,8 @@
-"""Follows the ledgers that the fault ``diverge`` has spoilt, which the run's chain leaves out."""
+"""Follows the validators whose ledgers the fault ``diverge`` has corrupted.
+
+That fault makes a validator miscalculate a block. The run's chain has only the correct blocks, so
+the wrong ones are collected here, for ``finder`` to show as a branch of a fork.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,9 @@ class Divergences:
         self.lines: Final[dict[NodeId, Divergence]] = {}
         """The first divergence of each validator, without the count of transactions."""
         self._announced: NodeId = ""
-        """The validator whose next block only stands for a wrong one."""
+        """The validator that has just reported a wrong block. Its next ``Executed`` or
+        ``Installed`` record stands for that block, and doesn't mean that its ledger is correct
+        again."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Diverged, self._on_diverged)

@@ -1,9 +1,10 @@
-"""Builds the ``Fork`` of a run, during it or at its end.
+"""Describes a fork among honest validators as a ``Fork``, during a run or at its end.
 
-The run's chain grows along one branch. If another is longer at the end, or leads by a margin that
-doubles each time, the chain switches to it. ``Measurement`` then replaces the audit, each
-``ChainProperty`` and the log of settlements, and gives them that branch from genesis, so keep no
-reference to them. A ``BlockProperty`` sees all branches, and is never replaced.
+Results are measured on one branch, *the run's chain*. If another branch is longer at the end, or
+leads by a margin that doubles with each switch, the chain switches to it. ``Measurement`` then
+replaces everything that follows the chain: the checks' audit of the ledger, each ``ChainProperty``
+check and the log of settlements. So keep no reference to them. A ``BlockProperty`` check sees all
+branches, and is never replaced. A run is *sealed* once its measured part is over.
 """
 
 from __future__ import annotations
@@ -87,15 +88,21 @@ class ForkFinder:
             return None
         # A diverged ledger is a fork only for as long as running validators disagree.
         running, chains = self._suite.cluster.connectivity.running, tree.branches(split)
-        held = [it for it in self._branches(tree, split, chains) if running & set(it.validators)]
-        if len(held) < 2:
+        live_branches = [
+            branch
+            for branch in self._branches(tree, split, chains)
+            if running & set(branch.validators)
+        ]
+        if len(live_branches) < 2:
             return None
         # The run's chain has the correct blocks, which some branches may share for a while.
         fork = self._fork_in(tree, split)
         correct = (
-            it for it in fork.branches if self._divergences.tips.keys().isdisjoint(it.validators)
+            branch
+            for branch in fork.branches
+            if self._divergences.tips.keys().isdisjoint(branch.validators)
         )
-        measured = tuple(it.name for it in correct)
+        measured = tuple(branch.name for branch in correct)
         return replace(fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few())
 
     def _too_few(self) -> Signers | UnsetType:
@@ -106,11 +113,11 @@ class ForkFinder:
             return UNSET
         committee = cluster.connectivity.committee
         diverged = {*divergences.tips, *cluster.connectivity.diverged}
-        able = cluster.connectivity.running.intersection(committee.ids) - diverged
+        signers = cluster.connectivity.running.intersection(committee.ids) - diverged
         # A validator that is a quorum by itself makes even a wrong checkpoint stable.
-        if committee.quorum == 1 or len(able) >= committee.quorum:
+        if committee.quorum == 1 or len(signers) >= committee.quorum:
             return UNSET
-        return Signers(len(able), committee.quorum)
+        return Signers(len(signers), committee.quorum)
 
     def _fork_in(self, tree: BlockTree, split: int) -> Fork:
         from chainsim.results.history.fork.differences import differences_of
@@ -128,8 +135,8 @@ class ForkFinder:
             height=split,
             at_us=sorted(tree.first_seen_us[hash_] for hash_ in rivals)[1],
             branches=branches,
-            on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
-            not_compared=tuple(it for it in self._nodes if it not in tree.honest | placed),
+            on_no_branch=tuple(node for node in self._nodes if node in tree.honest - placed),
+            not_compared=tuple(node for node in self._nodes if node not in tree.honest | placed),
             measured=_measured(tree, named),
             differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
             inquiry="done"
@@ -139,7 +146,8 @@ class ForkFinder:
             else "no-forensics",
             culprits=tuple(dict.fromkeys(proof.culprit for proof in proofs)),
             proofs=tuple(
-                MisbehaviourLine(node=it.culprit, kind=it.kind, evidence="") for it in proofs
+                MisbehaviourLine(node=proof.culprit, kind=proof.kind, evidence="")
+                for proof in proofs
             ),
         )
 
@@ -152,6 +160,7 @@ class ForkFinder:
             holders = [node for node in self._nodes if now.get(node) == [index]]
             former_holders = [node for node in self._nodes if (node, [index]) in before]
             height = max(chain)
+            # Branches are named A to Z, then AA to ZZ, and so on.
             lap, letter = divmod(index, len(ascii_uppercase))
             yield Branch(
                 name=ascii_uppercase[letter] * (lap + 1),

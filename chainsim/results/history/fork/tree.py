@@ -5,8 +5,9 @@ its whole chain. This also holds for a node that is down, or that skipped blocks
 Two chains conflict if they have different blocks at one height. A branch is a chain that no other
 one extends.
 
-The run's chain is always one branch. It begins with the block that was executed first, but that
-branch often dies, so ``follow_longest`` can replace it.
+Results are measured on one branch, *the run's chain*. It begins with the block that was executed
+first, but that branch often dies, so ``follow_longest`` can replace it. The *split* is the first
+height with two blocks. The fault ``diverge`` makes a validator miscalculate a block.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class BlockTree:
         """Whether the measured run is over, so that ``chain`` must not grow any more."""
         self.tips: Final[dict[NodeId, Header]] = {}
         self.former_tips: Final[list[tuple[NodeId, Header]]] = []
-        """The tips that a restart or a snapshot replaced by another block than their child."""
+        """The tips that a restart or a snapshot replaced with a block that is not their child."""
         self.first_seen_us: Final[dict[Digest, int]] = {}
         """When each block was first executed or installed, in the order of the trace."""
         self._first_executors: Final[dict[Digest, NodeId]] = {}
@@ -105,7 +106,11 @@ class BlockTree:
                 height += 1
             if blocks:
                 candidates.append(blocks)
-        return max(candidates, key=lambda it: (len(it), holders[it[-1].header.hash]), default=[])
+        return max(
+            candidates,
+            key=lambda candidate: (len(candidate), holders[candidate[-1].header.hash]),
+            default=[],
+        )
 
     def executions(self) -> Iterator[tuple[Executed, Block]]:
         """Yields each block of ``chain`` with the record of its first execution."""
@@ -135,7 +140,10 @@ class BlockTree:
 
     def split_height(self) -> Sequence | None:
         """The first height with two blocks; None without a fork, which is quick to tell."""
-        headers = [*self._snapshots.values(), *(it.header for it in self._other_blocks.values())]
+        headers = [
+            *self._snapshots.values(),
+            *(block.header for block in self._other_blocks.values()),
+        ]
         first_hashes: Hashes = {}
         for header in sorted(headers, key=lambda header: header.height):
             agreed = self.chain.at(header.height)
@@ -159,7 +167,9 @@ class BlockTree:
             elif len(places) == 1:
                 branches[places[0]].update(chain)
         order = {hash_: place for place, hash_ in enumerate(self.first_seen_us)}
-        return sorted(branches, key=lambda it: [order[it[height]] for height in sorted(it)])
+        return sorted(
+            branches, key=lambda branch: [order[branch[height]] for height in sorted(branch)]
+        )
 
     def chain_to(self, tip: Header, lowest: Sequence) -> Hashes:
         """The hashes of ``tip`` and of its known ancestors, down to the height ``lowest``."""

@@ -1,7 +1,11 @@
-"""Records each party's periods without service, as ``Availability.obstacles`` judges them.
+"""Records each client's *absences*: periods in which it could not be served for a reason of its
+own.
 
-It also knows whose wait says something of the service as a whole. Such a *witness* is running and
-has no obstacle of its own, and waits for a request that no censors single out.
+Such a reason is an *obstacle*, for example that the client is down or cut off;
+``Availability.obstacles`` finds them. An absence is no outage of the service.
+
+This module also tells ``gaps`` whose wait does say something about the service. Such a *witness* is
+a running client without an obstacle, which waits for a request that no censor singles out.
 """
 
 from __future__ import annotations
@@ -44,7 +48,8 @@ class Absences:
         late_us: int,
         censors: Censors,
     ) -> None:
-        """``users`` have business in the plan. With fewer than two, all clients stand in."""
+        """``users`` are the clients with planned transactions; if there are fewer than two, all
+        clients count as users. A wait longer than ``late_us`` is late."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
         self.censors: Final = censors
@@ -55,7 +60,7 @@ class Absences:
         )
         self.now: Mapping[NodeId, Obstacle] = {}
         self.blocks_all = False
-        """Whether no user can get a result, and that is not the trouble of one party."""
+        """Whether no user can get a result, for a reason that is not just one party's own."""
         self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
         """The changes of each client's obstacle by time. Of one instant, only the last counts."""
         self._blocked: Final = Membership()
@@ -85,7 +90,7 @@ class Absences:
         """The losses and the entry nodes that keep all users from a result, if any do."""
         users = sorted(self.users) if self.blocks_all else []
         losses = frozenset[Loss]().union(*(self._availability.losses[user] for user in users))
-        return losses, dict(sorted(it for user in users for it in self.now[user].entry_nodes))
+        return losses, dict(sorted(entry for user in users for entry in self.now[user].entry_nodes))
 
     def answered(self, node: NodeId, sent_us: int, at_us: int) -> None:
         """Record a client's result."""
@@ -107,7 +112,7 @@ class Absences:
         return first_us
 
     def are_some(self, nodes: Collection[NodeId]) -> bool:
-        """Whether ``nodes`` are clients, but not all users."""
+        """Whether ``nodes`` are all clients, and yet leave out some user."""
         are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
         return are_clients and not self.users.issubset(nodes)
 
@@ -137,21 +142,25 @@ class Absences:
 
     def added_to(self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]) -> Service:
         """The service periods together with the totals of the clients that lost most time."""
-        totals = [_total(node, own, service) for node, own in absences.items()]
+        totals = [_total(node, periods, service) for node, periods in absences.items()]
         totals.sort(key=lambda client: (-client.down_us - client.cut_off_us, client.id))
-        clients = tuple(each for each in totals[:MAX_CLIENTS] if each.down_us or each.cut_off_us)
+        clients = tuple(
+            total for total in totals[:MAX_CLIENTS] if total.down_us or total.cut_off_us
+        )
         both = {}
-        for node, own in absences.items():
-            if spans := spans_of(own, "down", "paused") & self._blocked.spans(node):
+        for node, periods in absences.items():
+            if spans := spans_of(periods, "down", "paused") & self._blocked.spans(node):
                 both[node] = [*spans.between(0, service.length_us)]
         return replace(service, clients=clients, down_and_cut_off=both or UNSET)
 
 
 def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> ClientDowntime:
-    # While no party can be served, an outage of the service stands for all that are cut off.
-    told = Spans((it.from_us, it.until_us) for it in service.periods if it.rules_out_service)
-    cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~told
-    # The time that entry nodes cost is told as a loss beyond all outages.
+    # A time in which no party can be served is reported as an outage, and not for each client.
+    blockages = Spans(
+        (period.from_us, period.until_us) for period in service.periods if period.rules_out_service
+    )
+    cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~blockages
+    # Time lost to entry nodes counts only outside outages.
     served = ~service.spans(*OUTAGE_STATES)
     entry_us, harms_us = 0, Counter[tuple[NodeId, str]]()
     for absence in (absence for absence in absences if absence.entry_nodes):
@@ -165,10 +174,10 @@ def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> Clien
         entry_us=entry_us or UNSET,
         entry_nodes=dict(sorted(harms_us, key=harms_us.__getitem__)) or UNSET,
         absences=tuple(
-            replace(it, until_us=service.length_us, is_over=False)
-            if it.until_us == NEVER_US
-            else it
-            for it in absences
-            if it.kind != "degraded"
+            replace(absence, until_us=service.length_us, is_over=False)
+            if absence.until_us == NEVER_US
+            else absence
+            for absence in absences
+            if absence.kind != "degraded"
         ),
     )

@@ -1,4 +1,9 @@
-"""Finds the periods in which faults rule out any service, whether or not work waits."""
+"""Finds the *blockages* of a run: periods in which faults rule out any service.
+
+A blockage follows from the state of validators and links alone, such as the lack of a quorum, so it
+is an outage even if no request waits. A *flapping* link goes down and up periodically. An
+*untraced* validator is a real node whose trace is missing, so that its state is unknown.
+"""
 
 from __future__ import annotations
 
@@ -100,7 +105,9 @@ class Blockages:
         since = attrgetter("since_us")
         first = max(0, bisect_right(self._conditions, period.from_us, key=since) - 1)
         during = self._conditions[first : bisect_left(self._conditions, period.until_us, key=since)]
-        return tuple(sorted({index for each in during for index in each.causes(period.reason)}))
+        return tuple(
+            sorted({index for conditions in during for index in conditions.causes(period.reason)})
+        )
 
     def lack_of_leaders(self) -> Reason:
         """The state of each validator that may lead, at a time at which none of them takes part."""
@@ -123,20 +130,25 @@ class Blockages:
         return next(periods, None)
 
     def _pending(self, until_us: int, from_us: int = 0) -> Iterator[Period]:
+        """Yields the blockages since the last change, following flapping links up and down."""
         at_us, flapping = max(from_us, self._since_us), self._links.flapping
-        flaps = sum(2 * (until_us - self._since_us) // (it.down_us + it.up_us) for it in flapping)
+        flaps = sum(
+            2 * (until_us - self._since_us) // (flap.down_us + flap.up_us) for flap in flapping
+        )
         is_steady = not self.working or not self._reason((True,) * len(flapping))
         if is_steady or flaps > MAX_FLAPS:
             flapping = ()
         while at_us < until_us:
-            next_us = min((until_us, *(it.next_change_us(at_us) for it in flapping)))
-            if blockage := self._reason(tuple(it.is_down(at_us) for it in flapping)):
+            next_us = min((until_us, *(flap.next_change_us(at_us) for flap in flapping)))
+            if blockage := self._reason(tuple(flap.is_down(at_us) for flap in flapping)):
                 yield Period(blockage[0], at_us, next_us, reason=blockage[1])
             at_us = next_us
 
     def _reason(self, down: tuple[bool, ...]) -> tuple[State, Reason] | None:
         if down not in self._reasons:
-            flapped = (it.links for it, off in zip(self._links.flapping, down, strict=False) if off)
+            flapped = (
+                flap.links for flap, off in zip(self._links.flapping, down, strict=False) if off
+            )
             self._reasons[down] = self._explain(self._links.dead().union(*flapped))
         return self._reasons[down]
 
@@ -156,6 +168,8 @@ class Blockages:
         return bool(taking_part(alive, cut, *rule, gossip=self._gossip))
 
     def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
+        """The service state and its reason while the links ``cut`` are down; None if no
+        blockage."""
         cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
             if self._has_quorum(cut):

@@ -1,9 +1,9 @@
 """Tells which open requests Byzantine validators are keeping out of the ledger now.
 
 A censor that leads keeps a request out until the validators begin to replace it. More than f
-censors, or all that may lead, can do so for good. They serve all others meanwhile, so that
-request's wait says nothing about the service. Neither does the wait of a request whose own entry
-node is in trouble.
+censors, or all that may lead, can do so for good. They serve all others meanwhile, so that request
+is *singled out*, and its wait must not count as an outage of the service. The same holds if its
+*entry node*, through which its client sends, is in trouble.
 """
 
 from __future__ import annotations
@@ -50,7 +50,8 @@ class Censors:
         self._victims: Final[dict[int, NodeId]] = {}
         """The client that each fault without a filter has picked."""
         self._spent: Final[set[int]] = set()
-        """The faults that held a payment only for a fork, and have let one pass."""
+        """The faults that delayed a payment only to spend it twice, and have since let one
+        through."""
         self._has_steered = False
         """Whether a coalition could choose the leader at any time since the last block."""
         self._stops_all: Final = cache(self._aims_at_all_business)
@@ -90,8 +91,8 @@ class Censors:
         return censors
 
     def singles_out(self, client: NodeId, number: int) -> bool:
-        """Whether validators keep a request out, and let other business pass; or
-        whether its own entry node is in trouble."""
+        """Whether validators censor a request but let others pass, or its entry node is in
+        trouble."""
         via = self._requests.via.get((client, number))
         if via and self._availability.has_trouble_via(client, via):
             return True
@@ -103,7 +104,7 @@ class Censors:
         return is_kept_out and not any(map(self._stops_all, censors.values()))
 
     def may_have_singled_out(self, client: NodeId, number: int) -> bool:
-        """Whether a request may have waited alone so far, whoever leads by now."""
+        """Whether a request may have been singled out at some time, regardless of who leads now."""
         censors = self.of(client, number)
         is_selected = bool(censors) and not any(map(self._stops_all, censors.values()))
         return is_selected or self.singles_out(client, number)

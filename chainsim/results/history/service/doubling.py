@@ -2,6 +2,7 @@
 
 A time-out doubles with each view that fails, so it can outlast the fault that made the views fail.
 The trace doesn't record a timer's length, but the protocol's rules and the expiries show it.
+A *blockage* is a period in which faults rule out any service, such as one without a quorum.
 """
 
 from __future__ import annotations
@@ -48,7 +49,8 @@ class Doubling:
         the leader, and one for its successor."""
         self._running: Final[dict[NodeId, _Wait]] = {}
         self._ended: Final[list[_Wait]] = []
-        """The waits of working members for time-outs beyond the ordinary."""
+        """The finished waits of voting validators whose time-outs were longer than
+        ``_ordinary_us``."""
 
     def on_view(self, record: Reached) -> None:
         """A validator leaves or enters a view, which restarts its timer."""
@@ -71,8 +73,8 @@ class Doubling:
 
     def parts(self, periods: Sequence[Period]) -> Iterator[Period]:
         """The parts of a run's periods that doubled time-outs explain, with that as the reason."""
-        blocked_until = {it.until_us for it in periods if it.rules_out_service}
-        served_from = {it.from_us for it in periods if it.state not in OUTAGE_STATES}
+        blocked_until = {period.until_us for period in periods if period.rules_out_service}
+        served_from = {period.from_us for period in periods if period.state not in OUTAGE_STATES}
         for could_serve, group in groupby(periods, _could_serve):
             stop = list(group)
             if could_serve and stop[-1].until_us - stop[0].from_us > self._ordinary_us:
@@ -81,12 +83,23 @@ class Doubling:
     def _explained(
         self, stop: list[Period], blocked_until: Collection[int], served_from: Collection[int]
     ) -> Iterator[Period]:
-        """``stop`` is a part of an outage throughout which a quorum could vote."""
+        """Yields the parts of ``stop`` that doubled time-outs explain.
+
+        ``stop`` is a part of an outage throughout which a quorum could vote. ``blocked_until`` has
+        the end times of blockages, and ``served_from`` the times at which service resumed.
+        """
         from_us, until_us = stop[0].from_us, stop[-1].until_us
         waits = self._waits(from_us, until_us)
-        expiries_us = [it.until_us for it in waits if it.has_expired and it.until_us <= until_us]
-        faults = [it for it in self._history.faults if it.from_us < until_us]
-        ends_us = [it.until_us for it in faults if it.until_us and from_us < it.until_us < until_us]
+        expiries_us = [
+            wait.until_us for wait in waits if wait.has_expired and wait.until_us <= until_us
+        ]
+        faults = [fault for fault in self._history.faults if fault.from_us < until_us]
+        ends_us = [
+            fault.until_us
+            for fault in faults
+            if fault.until_us and from_us < fault.until_us < until_us
+        ]
+        # ``back_us`` becomes the time from which the faults no longer explain the outage.
         back_us = from_us if from_us in blocked_until else min(ends_us, default=NEVER_US)
         # An earlier outage may have doubled the very first time-out of this one.
         ordinary_end_us = from_us + self._ordinary_us
@@ -106,12 +119,15 @@ class Doubling:
         waits = self._waits(back_us, until_us)
         if not waits or until_us - back_us <= self._ordinary_us:
             return
-        timed = Spans.merged((it.from_us, it.until_us) for it in waits)
+        timed = Spans.merged((wait.from_us, wait.until_us) for wait in waits)
+        # The long timers must have run for at least half of the remaining time.
         if 2 * timed.within(back_us, until_us) < until_us - back_us:
             return
         if until_us in served_from:  # a validator that is ahead of the others has held nothing up
             waits = [wait for wait in waits if wait.has_expired] or waits
-        longest = max(waits, key=lambda it: min(it.until_us, until_us) - max(it.from_us, back_us))
+        longest = max(
+            waits, key=lambda wait: min(wait.until_us, until_us) - max(wait.from_us, back_us)
+        )
         for period in stop:
             span = max(period.from_us, back_us), min(period.until_us, until_us)
             if span[0] < span[1]:
@@ -138,5 +154,6 @@ class Doubling:
 
 
 def _could_serve(period: Period) -> bool:
+    """Whether a period is an outage although nothing ruled out service."""
     is_blocked = period.rules_out_service or period.reason.kind == "day-not-opened"
     return period.state in OUTAGE_STATES and not is_blocked

@@ -1,4 +1,8 @@
-"""Tells a planned change of leader from a forced one, and explains why a change took long."""
+"""Tells a planned change of leader from a forced one, and explains why a change took long.
+
+``gaps`` uses this for protocols that report elections, such as Raft: only a forced change can count
+as an outage.
+"""
 
 from __future__ import annotations
 
@@ -13,17 +17,20 @@ from scenarios.faults.clock import ClockFault
 
 
 def is_planned(cluster: ClusterState, history: History, waits_since_us: int | None) -> bool:
-    """Whether the latest leader took its turn: it has the next term, and got it too soon after its
-    last decision, or after the start of the previous term, for a time-out to have expired.
+    """Whether the latest change of leader was a planned handover. It was if the new leader has the
+    very next term, and got it too early for a time-out to have expired.
 
-    A Byzantine protocol may rest between requests, so its time-out starts no sooner than the
-    current wait for results, which began at ``waits_since_us``.
+    A time-out would count from that node's last decision or the start of the previous term. A
+    Byzantine protocol may rest between requests, so there it starts no sooner than the current wait
+    for results, which began at ``waits_since_us``.
     """
     before, lead = history.leads[-2:]
     if lead.view != before.view + 1:
         return False
-    faults = (it for it in cluster.faults.values() if it.active and lead.node in it.nodes)
-    if any(issubclass(traits_of(it.kind), ClockFault) for it in faults):
+    faults = (
+        fault for fault in cluster.faults.values() if fault.active and lead.node in fault.nodes
+    )
+    if any(issubclass(traits_of(fault.kind), ClockFault) for fault in faults):
         return False  # its time-out may have expired early
     timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
     since_us = max(before.at_us, history.decided_us.get(lead.node, 0))
@@ -39,7 +46,9 @@ def explained(
     disks of a quorum were too slow for the time-out."""
     context, committee = cluster.context, history.committee
     timeout = leader_timeout(context.protocol, context.parameters)
-    writes_us = [cluster.bounds.queue_us(it, "disk", since_us, until_us) for it in committee.ids]
+    writes_us = [
+        cluster.bounds.queue_us(node, "disk", since_us, until_us) for node in committee.ids
+    ]
     is_outlasted = timeout.outlasted_by(0, sorted(writes_us)[committee.quorum - 1])
     failed = history.failed_elections(since_us, until_us)
     return replace(reason, elections=failed, outlasted_us=timeout.length_us if is_outlasted else 0)

@@ -1,12 +1,16 @@
 """Finds the outages that only waiting shows, such as a change of leader or a stall.
 
-A *gap* is a time in which work waits and no request becomes final. Work waits while a witness (see
-``absences``) has an open request, or the validators are replacing their leader. They also show it
-afterwards: by giving up on a leader, by a long election, or by executing a block prepared long ago.
+A *gap* is a time in which work waits and no request becomes final. Work waits while the validators
+are replacing their leader, or while a *witness* has an open request: a client with no trouble of
+its own (see ``absences``). Validators can also reveal a gap afterwards, by giving up on a leader,
+by a long election, or by executing a block that was prepared long ago.
 
-A failed leader or a blockage does not always cause the gap around it, since a block may be under
-way already. It certainly does if it still blocks a request after the next block was due. Otherwise
-the gap must be longer than any that the slowest link could explain.
+A failed leader or a *blockage* (faults that rule out any service) does not always cause the gap
+around it, since a block may be under way already. It certainly does if it still blocks a request
+after the next block was due. Otherwise the gap must be longer than the slowest link could explain.
+
+*Working* members are the validators that can vote. The checks can't read the messages of an
+*opaque* protocol, such as Raft.
 """
 
 from __future__ import annotations
@@ -65,10 +69,12 @@ class Gaps:
         self._needed_us: Final = cluster.bounds.needed_timeout_us(cluster.bounds.conditions((), 0))
         """The longest time between results in a healthy network without load or loss."""
         self.served_us: Final = [-1]
-        """The time of each result, and of each block with requests, after one before the run."""
+        """The time of each result, and of each block with requests. The initial -1 stands for the
+        time before the run."""
         self._after_result_us = 0
-        """The earliest start of the next outage. The instant of a result belongs to no outage, or
-        else the outages before and after it would be told as one in which a client was served."""
+        """The earliest start of the next outage. The instant of a result belongs to no outage;
+        otherwise the outages before and after it would merge into one in which a client was
+        served."""
         self._waits: Final[list[tuple[int, int]]] = []
         """The sorted intervals in which a witness waited, apart from the current one."""
         self._waits_since_us = NEVER_US
@@ -86,7 +92,8 @@ class Gaps:
         self._regrouped_us = 0
         """When the working members last changed; terms before that may be those of outsiders."""
         self._rejoined_us = 0
-        """When members last joined a quorum with a working leader. Their time-outs ran outside."""
+        """When validators last rejoined a quorum that had a working leader. Their time-outs ran
+        while they were outside it, and so show no gap."""
         self._returned_in_one_round = False
         """Whether a quorum shared a round when it was last restored."""
 
@@ -157,8 +164,11 @@ class Gaps:
         self.update(at_us)
 
     def on_view_left(self, record: Reached) -> None:
-        """Validators give up on a leader after a request has waited for a time-out, which is longer
-        if they were stalled before. That request's client may have left since."""
+        """Dates the gap back when a validator leaves a view.
+
+        Validators give up on a leader after a request has waited for a time-out, which is longer if
+        they were stalled before. That request's client may have left since.
+        """
         at_us = record.at_us
         censors = self._absences.censors
         asked_us = self._cluster.requests.unordered_since(censors.may_have_singled_out)

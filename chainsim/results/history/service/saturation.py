@@ -1,4 +1,9 @@
-"""Finds the periods in which requests were late because a resource or a limit was exhausted."""
+"""Finds the periods in which requests were late because a resource or a limit was exhausted.
+
+``tracker`` reports these periods as *saturated*: the network serves, but slowly. The reason is a
+queue (for a CPU, link or disk), full blocks, or full *windows*, which limit a client's open
+requests.
+"""
 
 from __future__ import annotations
 
@@ -38,8 +43,8 @@ class Saturation:
         self._limits: Final[list[str]] = []
         """The parameter that limited each full block."""
         self._results: Final[list[tuple[int, int, bool, bool]]] = []
-        """(time, latency since sending, whether it mostly waited to be sent, whether its client
-        had a fault of its own) of late requests."""
+        """For each late request: (time of its result, latency since sending, whether it mostly
+        waited to be sent, whether its client had a fault of its own)."""
 
     def delayed(self, record: Delayed) -> None:
         if record.node:  # a blocked connection is no saturated resource
@@ -53,8 +58,8 @@ class Saturation:
         self._blocks.append((at_us, len(self._limits)))
 
     def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
-        """Record a late result: ``waited_us`` since it was due, ``latency_us`` since sending.
-        ``is_own`` says that a fault singled out its client meanwhile."""
+        """Records a late result: ``waited_us`` since it was due, ``latency_us`` since sending.
+        ``is_own`` says that a fault hit its client in particular meanwhile."""
         _add(self._late, at_us - waited_us + self.late_us, at_us)
         self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
 
@@ -71,12 +76,14 @@ class Saturation:
         results = self._results[
             bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
         ]
-        latency_us = min(self.late_us, max((it[1] for it in results), default=self.late_us))
+        latency_us = min(self.late_us, max((result[1] for result in results), default=self.late_us))
+        # Each of these flags holds if it is true of most late requests.
         # A client's own fault fills its window and blocks the connections to it.
-        is_own = 2 * sum(it[3] for it in results) > len(results)
-        is_held_back = 2 * sum(it[2] for it in results) > len(results)
+        is_own = 2 * sum(own_fault for *_, own_fault in results) > len(results)
+        is_held_back = 2 * sum(held_back for _, _, held_back, _ in results) > len(results)
         # If requests, once sent, mostly wait for the block interval, no queue is holding them up.
-        is_prompt = 2 * sum(it[1] <= 2 * self._block_interval_us for it in results) > len(results)
+        prompt = sum(took_us <= 2 * self._block_interval_us for _, took_us, _, _ in results)
+        is_prompt = 2 * prompt > len(results)
         queue = self.queue(from_us - self.late_us, until_us, latency_us, links=not is_own)
         if queue and not (is_held_back and is_prompt):
             return queue
@@ -91,10 +98,10 @@ class Saturation:
         self, from_us: int, until_us: int, latency_us: int, *, links: bool = True
     ) -> Reason | None:
         """The slowest queue of a period and its node, if it explains ``latency_us``."""
-        first = bisect_left(self._delays, from_us, key=lambda it: it.at_us)
-        last = bisect_right(self._delays, until_us, key=lambda it: it.at_us)
-        delays = (it for it in self._delays[first:last] if links or it.queue != "link")
-        worst = max(delays, key=lambda it: it.delay_us, default=None)
+        first = bisect_left(self._delays, from_us, key=lambda delay: delay.at_us)
+        last = bisect_right(self._delays, until_us, key=lambda delay: delay.at_us)
+        delays = (delay for delay in self._delays[first:last] if links or delay.queue != "link")
+        worst = max(delays, key=lambda delay: delay.delay_us, default=None)
         if worst is None or DELAY_SHARE * worst.delay_us < latency_us:
             return None
         return Reason("queue-full", (worst.node,), subject=QUEUES[worst.queue])

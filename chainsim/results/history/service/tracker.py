@@ -1,8 +1,9 @@
-"""Builds the service periods from the trace of a run.
+"""Splits a run into *service periods*, each with one state such as serving, stalled or no-quorum.
 
-The service is down while no party with business in the plan could get a fresh transaction final
-under that day's date, even from a healthy machine. Three things show that: faults that rule it out
-(``blockages``), work that waits in vain (``gaps``), and a day that is not opened in time.
+Uptime and outages are computed from them. The service is down while no party with planned
+transactions could get a fresh one final under that day's date, even from a healthy machine. Three
+things show that: faults that rule it out (``blockages``), requests that wait in vain (``gaps``),
+and a business day that is not opened in time.
 
 If no request meets a fault, the run can't show a gap. And a gap shows only a part of its outage, so
 a long one is extended back over the fault that caused it. Suppose that a Byzantine fault lasts from
@@ -96,9 +97,9 @@ class ServiceTracker:
         self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
         self._trigger: Trigger | None = None
         self._barriers: tuple[object, ...] = ()
-        """The state of all that can rule out service."""
+        """The conditions that can rule out service, as last seen."""
         self._triggers: Final[dict[int, Trigger | None]] = {}
-        """The event that caused each change of that state, by time."""
+        """The event that caused each change of ``_barriers``, by time."""
         self.sidelined: Final = Membership()
         """The validators that are down, can't vote or are cut off."""
         self._gaps: Final = Gaps(
@@ -108,7 +109,8 @@ class ServiceTracker:
         self.untraced: Final = self.voting.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
         self.inferred: Final[list[Period]] = []
-        """Sorted periods that ``collect`` derives from waits whose ends no client recorded."""
+        """Sorted periods that the command ``collect`` infers for real nodes, from waits whose ends
+        no client recorded."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe, gaps = recorder.subscribe, self._gaps
@@ -151,7 +153,7 @@ class ServiceTracker:
         return self.absences.added_to(service, absences)
 
     def with_resumption(self, service: Service) -> Service:
-        """Marks the last outage of a run as over, if the run stopped because it was."""
+        """Marks the last outage of a run as over, if service resumed just as the run stopped."""
         end_us, down = service.length_us, service.spans(*OUTAGE_STATES)
         if end_us - 1 in down and end_us not in self.read(end_us + 1).spans(*OUTAGE_STATES):
             return replace(service, resumed_us=end_us)
@@ -215,11 +217,13 @@ class ServiceTracker:
         )
 
     def _is_users(self, index: int) -> bool:
+        """Whether a fault is a Byzantine behaviour that a user of chainsim wrote."""
         fault = self._fault(index)
         return isinstance(fault, ByzantineFault) and is_users(fault.behaviour)
 
     def _presumed_us(self, service: Service) -> int:
-        """The time that counts as served under users' attacks, whose effects are not declared."""
+        """The time that is only presumed to be served: a user-written Byzantine behaviour was
+        active, and its effects are not declared."""
         attacks = Spans.merged(
             (fault.from_us, fault.until_us or NEVER_US)
             for fault in self._history.faults
@@ -251,7 +255,9 @@ class ServiceTracker:
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
             return replace(period, reason=replace(reason, ended_by=self._remedy(period, absences)))
 
-        return tuple(each if each.state == "serving" else completed(each) for each in periods)
+        return tuple(
+            period if period.state == "serving" else completed(period) for period in periods
+        )
 
     def _remedy(
         self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
@@ -259,9 +265,13 @@ class ServiceTracker:
         """The event that ended a blockage, or the last absence of the party that opens the days."""
         remedy = self._triggers.get(period.until_us) if period.rules_out_service else None
         if period.reason.kind == "day-not-opened" and self._opened:
-            for client, own in absences.items():
+            for client, client_absences in absences.items():
                 if self._context.clients[client] == self._opened[-1][2]:
-                    ended = [it for it in own if period.from_us < it.until_us <= period.until_us]
+                    ended = [
+                        absence
+                        for absence in client_absences
+                        if period.from_us < absence.until_us <= period.until_us
+                    ]
                     remedy = ended[-1].ended_by if ended else None
         return remedy if remedy and remedy.kind != "fault" else None
 
@@ -269,7 +279,7 @@ class ServiceTracker:
         sent = self._cluster.requests.sent.items()
         oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)
         apart = self._availability.singled_out | self._availability.down
-        waits = (self._waited_us(it, now_us) for it in oldest if it and it.client not in apart)
+        waits = (self._waited_us(row, now_us) for row in oldest if row and row.client not in apart)
         for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
             is_long = period.length_us >= self._context.parameters.request_timeout_us
             if is_long and (cause := self._saturation.reason(period)):

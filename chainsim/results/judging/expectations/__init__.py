@@ -1,6 +1,8 @@
-"""Compares a run with its scenario's ``[expect]``: a line for each demand, and the exit code.
+"""Compares a run with the ``[expect]`` table of its scenario, and derives the exit code.
 
-Every line says what it covered, so that a reader sees when it was met by an empty run.
+Each expectation gives one ``ExpectationLine``: what was wanted, what the run got, and what that
+*covered*, so that a reader notices if an empty run met it. ``_RULES`` has the function for each
+key. An *advisory* expectation only warns if it is missed; see ``advisory``.
 """
 
 from __future__ import annotations
@@ -34,10 +36,14 @@ __all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted",
 
 
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
-    """Compare a run with its scenario's expectations: one row per assertion or ``expect_code``.
-    In an interrupted run, only a violation has a verdict: more time could change all others."""
+    """Compares a run with its scenario's expectations: one line per assertion or ``expect_code``.
+
+    In an interrupted run, only a violation has a verdict, since more time could change the others.
+    """
     expect = scenario.expect
     rows = _judged(scenario, facts, _RULES.keys() - OF_WORKLOAD)
+    # These lines judge the workload's steps. They see both tables, ``expect`` and
+    # ``expect.advisory``.
     # A refusal is expected if either table names it.
     steps = _judged(replace(scenario, expect=expect.with_advisory()), facts, OF_WORKLOAD)
     if expect.set_aside is not None:

@@ -1,7 +1,9 @@
-"""Sorts the expectations that a change by hand has moved to ``expect.advisory``.
+"""Judges *advisory* expectations, which can no longer fail a run.
 
-Those about business must hold whatever happens to the network, so a miss of one denies the run its
-green verdict. The others describe the unchanged network, and one line names those that were missed.
+If a user changes a scenario by hand, for example by adding a fault, its expectations move to
+``expect.advisory``. Those about *business*, such as balances and receipts, should hold whatever
+happens to the network, so missing one turns the verdict into a warning. The others describe the
+unchanged network. They are *set aside*: a single line names those that were missed.
 """
 
 from __future__ import annotations
@@ -26,20 +28,26 @@ _NETWORK_LIMITS: Final = {f"metric {name}" for name in _NETWORK_FIGURES}
 
 
 def is_of_business(row: ExpectationLine) -> bool:
-    """Whether a line is about business, as all limits are but on views, heights and messages."""
+    """Whether a line is about business. Limits on metrics are, except those on views, heights and
+    messages."""
     return row.subject in _OF_BUSINESS and row.name not in _NETWORK_LIMITS
 
 
 def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[ExpectationLine]]:
-    """The scenario without the entries that can't be judged, and an unmet line for each. Loading
-    lets them pass, because the change itself may have removed an account that they name."""
+    """Removes the invalid expectations from a scenario, and returns an unmet line for each.
+
+    The loader tolerates them, because the change by hand may have removed an account that they
+    name.
+    """
     errors = list(expect_problems(scenario, facts.genesis))
     expect, unmet = scenario.expect, []
     for key in LISTS:
         valid = []
         for index, entry in enumerate(getattr(expect, key)):
             path = f"expect.{key}[{index}]"
-            if problem := next((it.message for it in errors if it.path.startswith(path)), ""):
+            if problem := next(
+                (error.message for error in errors if error.path.startswith(path)), ""
+            ):
                 unmet.append(replace(line(path, False, "a valid entry", problem, ""), subject=key))
             else:
                 valid.append(entry)
@@ -50,7 +58,8 @@ def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[Ex
 def set_aside(
     keys: Sequence[str], rows: Sequence[ExpectationLine], facts: Facts
 ) -> list[ExpectationLine]:
-    """The line, if any, for those of the advisory ``keys`` and ``rows`` that are not business."""
+    """The single line, if any, that sums up the advisory ``keys`` and ``rows`` not about
+    business."""
     others = [row for row in rows if not is_of_business(row)]
     names = [key for key in keys if key not in _OF_BUSINESS]
     names += (row.title for row in others if row.subject == "metric")

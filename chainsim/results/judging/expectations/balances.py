@@ -1,4 +1,8 @@
-"""Compares ``expect.balance`` with the balances after the last block of the agreed chain."""
+"""Compares ``expect.balance`` with the balances after the last block of the agreed chain.
+
+An expectation names an account, or an investor. An investor may *move* to another custodian, and so
+have old and new accounts. A ``lane`` describes one investor's move, with the new account last.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,8 @@ from scenarios.verbs.names import Names, UnknownName
 
 
 def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for each balance. An investor's name also covers what its moves have left behind."""
+    """Yields a line for each expected balance. An investor's name stands for its current account
+    together with what its moves left in earlier ones."""
     if not scenario.expect.balance:
         return
     units = scenario_units(scenario)
@@ -27,27 +32,29 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted, account = parse_amount(row.amount), row.account
         if names and facts.requests:
             account = names.balance_account(account, wanted.asset, facts.requests.end_us)
-        meant = [account] if account == row.account else _with_former(account, facts)
-        parts = {id_: facts.balance(id_, wanted.asset, row.partition) for id_ in meant}
-        held = sum(parts.values())
-        is_met, why = held == wanted.minor, ""
-        if held != parts[account]:
-            why = f" in {listed(id_ for id_ in meant if parts[id_])}"
-        is_unopened = not any(id_ in facts.accounts for id_ in meant)
+        accounts = [account] if account == row.account else _with_former(account, facts)
+        parts = {id_: facts.balance(id_, wanted.asset, row.partition) for id_ in accounts}
+        total = sum(parts.values())
+        is_met, why = total == wanted.minor, ""
+        if total != parts[account]:
+            why = f" in {listed(id_ for id_ in accounts if parts[id_])}"
+        is_unopened = not any(id_ in facts.accounts for id_ in accounts)
         if is_unopened and names and (elsewhere := _owners_holdings(account, names, facts)):
             is_met, why = False, f" (it was never opened; its owner uses {listed(elsewhere)})"
-        got = show_amount(replace(wanted, minor=held), units.decimals) + why
+        got = show_amount(replace(wanted, minor=total), units.decimals) + why
         where = "" if row.partition == "free" else f" ({row.partition})"
         text = show_amount(wanted, units.decimals)
         readable = Shown(
-            units.text(wanted.minor, wanted.asset), units.text(held, wanted.asset) + why
+            units.text(wanted.minor, wanted.asset), units.text(total, wanted.asset) + why
         )
         covered = f"the {row.partition} part, at height {facts.count('height'):,}"
-        name = account if held == parts[account] else row.account
+        name = account if total == parts[account] else row.account
         verdict = line(f"balance {name}{where}", is_met, text, got, covered, readable)
+        # More than routine transactions are still to come, and they may yet change the balance.
         if facts.ahead.difference(ROUTINE):
             verdict = facts.unless_early(verdict)
-        # A file that states only what has arrived passed up to release 0.14.0, so it must not fail.
+        # Up to release 0.14.0, only the new account counted. A scenario that states that amount
+        # must not fail, so it only gets a warning.
         has_arrived = account in facts.accounts and parts[account] == wanted.minor
         yield excused(verdict) if has_arrived else verdict
 

@@ -1,4 +1,9 @@
-"""The expectations that bound a figure. An unknown figure meets no bound."""
+"""Judges the expectations that put a bound on a figure, such as ``min_height = 10``.
+
+Each function yields the verdicts as ``ExpectationLine``s, whose values are worded twice: plainly
+for programs, and as ``Shown`` for people. An unknown figure meets no bound. ``unless_early``
+withholds the verdict on a miss while the rest of the run could still meet the bound.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,7 @@ _OF_SERVICE: Final = (
     *_OF_OUTAGES,
     *("time_no_quorum", "time_slow", "uptime_ppm", "availability_ppm", "transactions_in_outages"),
 )
-"""The figures of a limit on outages."""
+"""The figures that measure outages and uptime."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -118,7 +123,7 @@ def limit_line(
 def qualified(
     verdict: ExpectationLine, metric: ExpectMetric, faults: Iterable[FaultLine]
 ) -> ExpectationLine:
-    """The verdict on a limit, with a note if its figure is only an upper bound."""
+    """The verdict on a limit, marked if the run's faults make its figure only an upper bound."""
     note = bound_note(metric.name, faults)
     return replace(verdict, is_upper_bound=True) if note else verdict
 

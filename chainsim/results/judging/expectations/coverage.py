@@ -1,4 +1,8 @@
-"""Says what a figure was measured on, and what it leaves out, for the line of its expectation."""
+"""Words what a figure was measured on and what it leaves out, to be shown beside its expectation.
+
+For example, a limit on finality may have covered "120 transactions, but not 3 never sent or given
+up". An *obligation* is a settlement that is owed, such as a coupon, and not merely requested.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ _NEVER_DUE: Final = ("void", "unplanned")
 
 
 def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
-    """What the figure ``name`` covered in this run."""
+    """Describes what the figure ``name`` covered in this run."""
     return _COVERAGE.get(name, _whole_run)(scenario, facts)
 
 
@@ -43,8 +47,8 @@ def harm_left_out(name: str, asset: str, facts: Facts) -> str:
     """The harm that the figure of money ``name`` in ``asset`` doesn't count; empty without any."""
 
     def shown(amounts: dict[str, int]) -> str:
-        others = (it for it in amounts if it != asset and amounts[it])
-        return listed(first_few(rounded(facts.money, amounts[it], it) for it in others))
+        others = (other for other in amounts if other != asset and amounts[other])
+        return listed(first_few(rounded(facts.money, amounts[other], other) for other in others))
 
     harms, parts = facts.money.total_harm, []
     if failed := shown({harm.asset: harm.value_unsettled for harm in harms}):
@@ -57,7 +61,7 @@ def harm_left_out(name: str, asset: str, facts: Facts) -> str:
 
 
 def of_obligations(_scenario: Scenario, facts: Facts) -> str:
-    """The number of obligations, and of the settlements that were due and are none."""
+    """Words the number of obligations, and that of the other settlements that were due."""
     owed = plural(sum(facts.obligations.counts.values()), "obligation")
     due = (row for row in facts.settlements if row.outcome not in _NEVER_DUE)
     others = sum(len(row.amounts) for row in due if not row.is_owed)
@@ -65,7 +69,7 @@ def of_obligations(_scenario: Scenario, facts: Facts) -> str:
 
 
 def other_breaches(facts: Facts) -> str:
-    """Counts the late and failed settlements that are no obligations; empty if there are none."""
+    """Words the number of late and failed settlements other than obligations; empty without any."""
     counts = Counter[str]()
     for row in facts.settlements:
         if not row.is_owed and row.outcome in BREACHES:

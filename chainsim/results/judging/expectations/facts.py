@@ -1,4 +1,10 @@
-"""The results of a run that its expectations are compared with."""
+"""``Facts``, the results of a run that its expectations are compared with, and helpers that build
+the verdict on one expectation, an ``ExpectationLine``.
+
+A test may judge a run before its end. An unmet expectation then gets no verdict if the rest of the
+*plan* may still meet it. The plan lists the transactions to send (*steps*); a *verb*, such as
+``pay``, is a group of steps.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +68,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The accounts that the ledger has at the end."""
     genesis: Genesis | None = None
     names: Callable[[], Names] | None = None
-    """Returns the names that verbs know. That plans all verbs again, so call it only if needed."""
+    """Returns the names of parties, accounts and assets that verbs can use. That plans all verbs
+    again, so call it only if needed."""
     interrupted: bool = False
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""
@@ -87,7 +94,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         if now_us in requests.service.spans(*OUTAGE_STATES):
             return False
         away = {node for node, spans in requests.away.items() if now_us in spans}
-        # A step can wait for an absent node without a certain link, so some request must be moving.
+        # A step may be waiting for an absent node without any record of that. So if a node is away,
+        # require that a client which is present has a request under way.
         senders = {row.client for row in requests.open if row.offered_us is not None}
         return not away or bool(senders - away)
 
@@ -97,7 +105,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self._is_advancing and self.roots.of(row).kind != "absent"
 
     def with_steps_under_way(self) -> Facts:
-        """The same facts, with the verbs and judged steps that are under way in ``ahead``."""
+        """A copy whose ``ahead`` also has the types of the steps that are still under way, if they
+        belong to a verb or have an ``expect_code``."""
         ahead = set(self.ahead)
         for row in self.requests.open if self.requests and self.is_mid_run else ():
             if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
@@ -110,7 +119,11 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def results(self) -> Iterator[Receipt]:
         """The receipts, with only one for a request that was decided more than once."""
-        return (it for it in self.receipts if not (self.requests and self.requests.is_copy(it)))
+        return (
+            receipt
+            for receipt in self.receipts
+            if not (self.requests and self.requests.is_copy(receipt))
+        )
 
     def count(self, name: str) -> int:
         """The value of a figure that every run has, such as ``height``."""
@@ -145,7 +158,8 @@ def planned_ahead(scenario: Scenario, plan: Sequence[Submission], now_us: int) -
 def line(
     name: str, ok: bool, wanted: object, got: object, covered: str, readable: Shown | None = None
 ) -> ExpectationLine:
-    """The line of one expectation; it keeps ``readable`` only where that differs."""
+    """Builds the line of one expectation. ``covered`` says what was measured. ``readable`` words
+    ``wanted`` and ``got`` for people, and is kept only if it differs from them."""
     plain = ExpectationLine(name=name, ok=ok, wanted=str(wanted), got=str(got), covered=covered)
     is_plain = readable is None or readable == plain.shown
     return plain if is_plain else msgspec.structs.replace(plain, readable=readable)

@@ -1,4 +1,9 @@
-"""The expectations about what the ledger did: obligations, receipts, steps and refusals."""
+"""Judges the expectations about what the ledger did: obligations, receipts, steps and refusals.
+
+An *obligation* is a settlement that is owed, such as a coupon. A *step* is a planned transaction;
+it is *held* while it waits for earlier ones. Each function yields verdicts as ``ExpectationLine``s.
+``unless_early`` withholds the verdict on a miss while the rest of the run could still meet it.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ _HELD: Final = "was held for earlier steps; wait = false sends it at its time"
 
 
 def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Judges only obligations, but also counts the other settlements that were late or failed."""
+    """Judges ``expect.obligations``. The line also mentions other late or failed settlements."""
     if wanted := scenario.expect.obligations:
         owed = facts.obligations
         missed, got = owed.count("unpaid", "failed"), wording.counts(owed) or "none due"
@@ -43,8 +48,11 @@ def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Counts receipts. The pipe allows a request to be decided twice, so its copies don't count.
-    Other protocols filter replayed requests, and a scenario can bound those that get through."""
+    """Judges each ``[[expect.receipts]]``, a bound on the number of receipts with a type and code.
+
+    A protocol in another process may decide a request twice, so its copies don't count. Other
+    protocols filter replayed requests, and a scenario can bound those that get through.
+    """
     if not scenario.expect.receipts:
         return
     may_repeat = is_external(scenario.consensus.protocol)
@@ -63,7 +71,7 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if wanted.sender is not None and wanted.sender not in senders:
             hint = did_you_mean(wanted.sender, filter(None, senders))
             ok, why = False, f' (unknown sender "{wanted.sender}"{hint})'
-        elif any(it.type == wanted.tx and wanted.sender in (None, it.party) for it in held):
+        elif any(step.type == wanted.tx and wanted.sender in (None, step.party) for step in held):
             why = f" (such a step {_HELD})"
         of_sender = f" of {wanted.sender}" if wanted.sender is not None else ""
         verdict = line(
@@ -117,6 +125,7 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     details = Refusals(scenario, ())
     held = {step.path for step in _held_steps(scenario, facts)}
     planned = facts.requests.planned if facts.requests else ()
+    # A request that was never sent has no number, and goes by its negated ticket.
     rows = {(row.plan.party, row.number or -row.ticket): row for row in planned if row.plan}
     for key, submission in asked.items():
         receipt = receipt_of.get(key)

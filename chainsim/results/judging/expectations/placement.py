@@ -1,4 +1,9 @@
-"""Judges the expectations about validators' roles, cities and owners, which need no run."""
+"""Judges the expectations about where validators are and who owns them.
+
+``halt_alone_never`` and ``fork_alone_never`` demand that no single role, city or owner has enough
+validators to do that harm. ``max_downtime_per_year`` bounds the downtime that follows from their
+failure rates. None of them depends on the transactions of the run.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,7 @@ def alone(
         wanted += f" (of {share.n} in epoch {share.epoch}, the closest)"
     if group not in ROLES:
         ranked = share.counts.most_common()
-        named = [it for it in ranked if it[1] >= share.needed] or ranked[:1]
+        named = [entry for entry in ranked if entry[1] >= share.needed] or ranked[:1]
         word = "in" if group == "city" else "of"
         got = ", ".join(f"{count} {word} {name}" for name, count in named)
     if share.of_leaders:
@@ -61,23 +66,28 @@ def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committ
     share = closest(scenario, group, committees, lambda n, _: to_hold_lead(scenario, n))
     if share.spare > 0:
         return None
-    able = [name for name, count in share.counts.items() if count >= share.needed]
+    groups = [name for name, count in share.counts.items() if count >= share.needed]
     kind = "role" if group in ROLES else group
     return (
-        f"one {kind} ({names(able)}) has {share.have} of {share.n} validators, which may halt the "
-        "network by holding the lead, though not by silence"
+        f"one {kind} ({names(groups)}) has {share.have} of {share.n} validators, which may halt "
+        "the network by holding the lead, though not by silence"
     )
 
 
 def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
-    """Checks that the expected downtime per year is certainly within a bound. An incomplete total
-    fails, and so do an estimate whose confidence interval exceeds the bound, and a network in which
-    nothing can fail."""
+    """Checks that the expected downtime per year is certainly within a bound.
+
+    It also fails if the total is incomplete, if an estimate's confidence interval exceeds the
+    bound, or if the scenario lets nothing fail, so that nothing was measured.
+    """
     hours, quorum = downtime.hours_per_year, downtime.no_quorum
     error = quorum.error_hours
+    # Recovery time is proportional to the time without a quorum, and so shares its error.
     error += error * downtime.recovery_hours_per_year / (quorum.hours_per_year or 1)
     got = length(hours) + (f" ± {length(error)}" if error else "")
-    parts = [(it.hours_per_year, cause(it)) for it in quorum.contributors]
+    parts = [
+        (contributor.hours_per_year, cause(contributor)) for contributor in quorum.contributors
+    ]
     parts.append((downtime.no_leader_hours_per_year, NO_LEADER))
     parts.append((downtime.failover_hours_per_year or 0, "failovers"))
     parts.append((downtime.recovery_hours_per_year, "recovery after the quorum returns"))
@@ -91,7 +101,8 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
     is_known = bool(downtime.units) and not downtime.failover_problem
     counts = Counter(unit.kind for unit in downtime.units)
     units = (
-        f"{counts[kind]} {kind if counts[kind] == 1 else it}" for kind, it in OVERRIDES.items()
+        f"{counts[kind]} {kind if counts[kind] == 1 else kinds}"
+        for kind, kinds in OVERRIDES.items()
     )
     when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
     wanted, excess = f"at most {show_duration(bound_us)}", hours - bound_us / HOUR_US

@@ -1,4 +1,9 @@
-"""The expectations that rest on the checks: safety, liveness, culprits and events."""
+"""Judges the expectations that rest on the run's checks: safety, liveness, culprits and events.
+
+*Culprits* are validators whose misbehaviour was proven. ``expect.sometimes`` names events that must
+occur at least once. Each function yields verdicts as ``ExpectationLine``s. ``unless_early``
+withholds the verdict on a miss while the rest of the run could still meet it.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +32,8 @@ def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Without a verdict on liveness, only a scenario that asks for more than the default gets a
-    line."""
+    """Judges ``expect.liveness``. If the checks have no verdict on it, there is a line only if the
+    scenario asks for more than the default."""
     expect, wanted = scenario.expect, str(scenario.expect.liveness)
     checks = [check for check in facts.checks if check.kind == "liveness"]
     # The other liveness checks don't show that requests are served.
@@ -66,7 +71,8 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Compares the validators against which the run has evidence with the expected ones."""
     if scenario.expect.culprits is not None:
         wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
-        # Scenarios from before runs named a fork's culprits list only the others, and still pass.
+        # Older scenarios don't list the culprits that only the inquiry into a fork finds. So those
+        # count only if the lists differ without them.
         if got != wanted:
             got = sorted(all_culprits(facts.culprits, facts.fork))
         covered = "only misbehaviour that signed messages prove"
@@ -77,8 +83,8 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def failed_invariants(scenario: Scenario, _facts: Facts) -> Iterator[ExpectationLine]:
-    """A line without a verdict for each predicate that failed in the test that saved the run. The
-    code may have been repaired since, which only the test can tell."""
+    """Yields a line without a verdict for each invariant that failed in the test that saved this
+    scenario. The code may have been repaired since, which only that test can tell."""
     for failure in scenario.expect.failed_invariants or ():
         yield ExpectationLine(
             name="always",
@@ -95,7 +101,8 @@ def _names(names: Sequence[str]) -> str:
 
 
 def sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for the events that the protocol shows, and one for those that it hides."""
+    """Judges ``expect.sometimes``: one line for the events that the protocol reports, and one
+    without a verdict for those that it can't."""
     hidden = hidden_events(scenario.expect.sometimes, declared(scenario))
     if names := [name for name in scenario.expect.sometimes if name not in hidden]:
         coverage = [check for check in facts.checks if check.kind == "coverage"]

@@ -1,4 +1,9 @@
-"""Compares the outcome of each verb with what its scenario expects."""
+"""Compares the outcome of each verb with what its scenario expects, and words any failure.
+
+A *verb* is an action such as ``pay`` or ``issue``, which sends all the transactions (*steps*) that
+it needs. It must succeed, unless it has an ``expect_code``. A *move* is the verb that takes an
+investor's holdings to another custodian; what stays in the old accounts is a ``Leftover``.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,7 @@ from scenarios.verbs.spec import ANY_CODE, Leftover, PlannedVerb
 
 
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for each verb."""
+    """Yields the verdict on each verb, as an ``ExpectationLine``."""
     if facts.requests is None or not (verbs := Verbs(facts.requests)).steps:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
@@ -79,11 +84,12 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         result = replace(result, remarks=tuple(notes) or UNSET)
         is_open = not outcome.code and outcome.receipt is None
-        # A change of seats has its last receipt before it takes effect.
+        # A change of the validator set has its last receipt before it takes effect.
         is_unfinished = is_open or (not outcome.code and verb.is_governance)
-        # A user may save at any moment, but a test must save after the steps that are due.
+        # A user may save a live run as a scenario at any moment, even with steps open. But a test
+        # must save only after the steps that are due.
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
-        # A user may also quit before a typed verb has a result, or after going back to before it.
+        # A user may also quit, or rewind the run, before a verb typed into it has a result.
         was_left = facts.interrupted and wanted == IGNORED
         if is_open and (was_left or (is_cut(scenario) and may_be_open)):
             result = unjudged(result, "the run ends before its result")
@@ -114,7 +120,7 @@ def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
 
 
 def _lasting(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
-    """Yield what a move left behind, without the reservations whose deals have since used them."""
+    """Yields what a move left behind, except reserved amounts that their trades have since used."""
     for left in leftovers:
         if left.kind != "reserved":
             yield left
@@ -131,7 +137,8 @@ def _lasting(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
 def _with_other_ending(
     result: ExpectationLine, row: RequestRow, code: str, text: str, place: str, facts: Facts
 ) -> ExpectationLine:
-    """The line of a move that has its expected refusal, but also failed otherwise at ``row``."""
+    """The line of a move that got its expected refusal, but also failed in another way at
+    ``row``."""
     assert row.plan
     assert row.plan.lane
     if not code and facts.is_under_way(row):
@@ -148,7 +155,7 @@ def _clause(ending: StepResult) -> str:
 
 
 def _predicate(outcome: VerbOutcome, wanted: str) -> str:
-    """The predicate of a sentence on a verb with an unexpected outcome."""
+    """Words an unexpected outcome as the rest of a sentence: "(the step) did not finish"."""
     words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
     if wanted != OK:
         words = f"was meant to fail with {wanted}, but {words}"

@@ -1,6 +1,6 @@
 """Measures the growth of the backlog, the number of requests that are due but not final.
 
-That is a figure of one run. Whether a network keeps up is decided in ``latency_trend``, because a
+The growth is only reported. Whether a network keeps up is decided in ``latency_trend``, because a
 backlog also grows while a sustainable load warms up.
 """
 

@@ -1,4 +1,8 @@
-"""Finds the leader, coalition or entry node that kept a request waiting by censoring it."""
+"""Finds out for how long each Byzantine validator kept a request waiting by censoring it.
+
+A validator can censor while it leads, while it belongs to a coalition of more than f that controls
+the lead, or while it is the *entry node* through which the client sends.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ class _Censor(NamedTuple):
     drops: Callable[[Submission], bool]
     active: Spans
     leading: Spans
-    """The part of ``active`` in which it was the leader, or stands for its whole coalition."""
+    """The part of ``active`` in which the validator led, or represents its whole coalition."""
     is_allied: bool
 
 
@@ -37,12 +41,13 @@ class Censorship:
 
     def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
         self._censors: Final = list(_censors(requests, faults))
-        self.allied: Final = frozenset(it.node for it in self._censors if it.is_allied)
+        self.allied: Final = frozenset(censor.node for censor in self._censors if censor.is_allied)
         """The censors that act for a coalition."""
-        # A client whose entry node censors it is only degraded, and that time is what counts here.
+        # The times at which each client was away. Being "degraded" is left out, since that is what
+        # a client is while its entry node censors it.
         self._away: Final = {
-            client: spans_of(own, "down", "paused", "cut-off", "entry")
-            for client, own in requests.absences.items()
+            client: spans_of(absences, "down", "paused", "cut-off", "entry")
+            for client, absences in requests.absences.items()
         }
         self._sent_through: Final = cache(requests.history.sent_through)
 
@@ -52,20 +57,20 @@ class Censorship:
         """For each leader or entry node, the part of an interval in which it censored a request.
         That includes the change of view that replaced a leader, but not the time in which the
         client was away. ``fault`` limits the answer to the fault with that index."""
-        found = Counter[NodeId]()
+        censored_us = Counter[NodeId]()
         if not self._censors or row.plan is None:
-            return found
+            return censored_us
         until_us = min(until_us, row.executed_us or NEVER_US)
         # A client whose entry node censors it is absent, so its later steps are never even sent.
         due = max(from_us, row.due_us), until_us
         sent = max(from_us, NEVER_US if row.sent_us is None else row.sent_us), until_us
         present = ~self._away.get(row.client, Spans()).between(*due)
-        for it in self._censors:
-            if fault in (None, it.fault) and it.drops(row.plan):
-                entering = self._sent_through(row.client, it.node).between(*due) & it.active
-                censored = it.leading.between(*sent) | entering
-                found[it.node] += (censored & present).within(*due)
-        return +found
+        for censor in self._censors:
+            if fault in (None, censor.fault) and censor.drops(row.plan):
+                entering = self._sent_through(row.client, censor.node).between(*due) & censor.active
+                censored = censor.leading.between(*sent) | entering
+                censored_us[censor.node] += (censored & present).within(*due)
+        return +censored_us
 
 
 def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
@@ -84,8 +89,10 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
         if fault.traits.CONFLICTS:  # it holds payments back only until it has split a block
             splits_us = (deeds.first_us or 0 for deeds in period.deeds or () if deeds.attacked)
             possible = possible.between(0, min(splits_us, default=NEVER_US))
-        ends = [*(it.at_us for it in history.leads[1:]), NEVER_US]
-        terms = [(it.node, (it.at_us, end)) for it, end in zip(history.leads, ends, strict=True)]
+        ends = [*(lead.at_us for lead in history.leads[1:]), NEVER_US]
+        terms = [
+            (lead.node, (lead.at_us, end)) for lead, end in zip(history.leads, ends, strict=True)
+        ]
         is_allied = fault.traits.TAKES_LEAD and len(period.nodes) > committee.f
         if is_allied:
             # These members need not lead. The first stands for all, so that no time counts twice.
@@ -99,6 +106,6 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
 
 def _first_sender(requests: Requests, from_us: int) -> list[str]:
     """The party that a censor without a filter picks: the first, if any, to send a request."""
-    sent = ((it.sent_us, it.plan.party) for it in requests.rows if it.plan and it.sent_us)
-    first = min((it for it in sent if it[0] >= from_us), default=None)
+    sent = ((row.sent_us, row.plan.party) for row in requests.rows if row.plan and row.sent_us)
+    first = min((sending for sending in sent if sending[0] >= from_us), default=None)
     return [first[1]] if first else []

@@ -1,7 +1,14 @@
-"""Finds the steps that the plan held back for another party's delayed order or censored step.
+"""Finds the cases in which a run did not fully test a delayed order, so that its summary can warn.
 
-Up to schema 4, the plan makes even the target of a freeze wait for that freeze. A real party need
-not, so a run with such a wait may understate what the faults let escape.
+An *order* is an authority's instruction, such as a freeze. If a fault delays it, value may
+*escape*: settle before the order takes effect. A run can understate that in two ways:
+
+- The simulator *held back* a planned transaction (a *step*) until the order was executed. Up to
+  schema 4, even the target of a freeze waits for it, which a real party need not.
+- A payment, or an investor's *move* to another custodian, overtook the order, but no figure counts
+  it.
+
+Steps that were held back behind another party's censored step are reported in the same way.
 """
 
 from __future__ import annotations
@@ -30,8 +37,13 @@ from scenarios.workload.script import Script
 
 
 def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first step that waited for the order which blocked it, or else for a censored step.
-    A step whose refusal the scenario expects comes last, since its wait is only worth a note."""
+    """The case that the summary reports, if any. In order of precedence:
+
+    - the first step that waited for the order which then blocked it;
+    - a step that overtook an order;
+    - a step that waited for a censored one;
+    - a step that waited for an order, but whose refusal the scenario expects.
+    """
     waits = list(waits_for_orders(scenario, requests, table)) if scenario.faults else []
     unexpected = [(step, order, row) for step, order, row in waits if not is_expected(step, row)]
     if unexpected:
@@ -60,10 +72,10 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
 
 def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
     """The first step that got ahead of a delayed order, and that no figure of this run counts."""
-    found = [*_overtaking_payments(requests, table), *_overtaking_moves(requests)]
+    overtakings = [*_overtaking_payments(requests, table), *_overtaking_moves(requests)]
     # A verb may send several transactions for one order.
-    orders = {(step.source, order.due_us) for order, step in found}
-    return replace(found[0][1], count=len(orders)) if found else None
+    orders = {(step.source, order.due_us) for order, step in overtakings}
+    return replace(overtakings[0][1], count=len(orders)) if overtakings else None
 
 
 def overtaking_move(requests: Requests) -> HeldBack | None:
@@ -108,8 +120,11 @@ def _debited_account(step: Submission) -> str:
 def _overtaking_payments(
     requests: Requests, table: SettlementTable
 ) -> Iterator[tuple[RequestRow, HeldBack]]:
-    """Yield each order with the first business that it would have stopped, and that was planned
-    after it, but settled before it. A compared run has none, since it measures what escaped."""
+    """Yields each order with the first settlement that it would have stopped, and that was planned
+    after it but settled before it.
+
+    Yields nothing if the run is compared with one without faults, which measures what escaped.
+    """
     if table.baseline_liquidity is not None:
         return
     for order in requests.planned:
@@ -168,11 +183,14 @@ def waits_for_orders(
     """Yield each step that was held for another party's delayed order, and was then blocked by it,
     together with that order and the blocked row. Such a step had no chance to escape."""
     steps = requests.planned
-    orders = [it for it in steps if it.type in tx.RESTRAINTS and _was_delayed(it, requests, table)]
+    orders = [
+        step for step in steps if step.type in tx.RESTRAINTS and _was_delayed(step, requests, table)
+    ]
     if not orders:
         return
-    # A step names only the last one that it waited for, which may just share an order's round.
-    # But an unannounced order holds up no round.
+    # A step records only the last step that it waited for. That may be another one that was due at
+    # the same instant as an order, so those instants count too. But nothing waits for an order that
+    # is unannounced.
     instants_us = {
         order.due_us
         for order in orders

@@ -32,16 +32,19 @@ from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import HOUR_US, SECOND_US
 
 SHORTEST_US: Final = 2_000_000
+"""The shortest load that can be judged."""
 SHORTEST_BLOCKS: Final = 3
-"""A load needs this time, and this many block intervals, for each third to have a typical wait."""
+"""A load must also last this many block intervals, so that each third has a typical wait."""
 GROWN: Final = Fraction(3, 2)
 NEGLIGIBLE: Final = Fraction(1, 100)
 """Latency grew if it rose by the factor ``GROWN``, and by this share of the time observed."""
 LATENCIES: Final = 8
-"""A load must last this many latencies. An overload of 15 % then can't pass for a steady state."""
+"""A load must last this many times its latency. An overload of 15 % then can't pass for a steady
+state."""
 STEEP: Final = Fraction(1, 2)
+"""The growth of latency, in seconds per second, that shows an overload in a short load."""
 MILD: Final = Fraction(1, 50)
-"""The growth of latency, in seconds per second, that is an overload in a short and a long load."""
+"""The growth of latency that suffices to show an overload in a long load."""
 LONG_US: Final = 60_000_000
 LONG_REQUESTS: Final = 10_000
 """A load is long, so that warming up can't explain a growth, if it reaches either of these."""
@@ -74,7 +77,7 @@ class Trend(NamedTuple):
 
 
 def long_load_us(requests_per_hour: int) -> int:
-    """The length from which a load at this rate is long."""
+    """The duration from which a load at this rate counts as long; see ``LONG_US``."""
     return min(LONG_US, LONG_REQUESTS * HOUR_US // requests_per_hour)
 
 
@@ -87,8 +90,11 @@ def trend_of(
     long_us: int,
     block_interval_us: int,
 ) -> Trend:
-    """Judges the ``waits`` of a ``period``, in order of due time. ``changes_us`` are the times at
-    which faults began or ended, and ``end_us`` is the end of the run."""
+    """Judges the ``waits`` of a ``period``, which are in order of due time.
+
+    ``changes_us`` are the times at which faults began or ended, and ``end_us`` is the end of the
+    run. A load of ``long_us`` or more counts as long.
+    """
     start_us, stop_us = period
     has_waited = end_us >= stop_us + DRAIN_US
     is_stalled = has_waited and _lacks_result(waits[2 * len(waits) // 3 :])
@@ -158,8 +164,12 @@ def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> l
 
 
 def _cleared_us(waits: Sequence[Wait], since_us: int, stop_us: int) -> int | None:
-    """The last result that took much longer than any at the end of the load. None if there is no
-    such result, or if latency is still falling at the end, so that its usual value is unknown."""
+    """The time at which a fault's backlog had cleared: that of the last result which took much
+    longer than any in the load's last third.
+
+    None if there is no such result, or if latency is still falling between the last two sixths, so
+    that its usual value is unknown.
+    """
     *_, earlier, later = _parts(waits, since_us, stop_us, 6)
     if not (earlier and later):
         return None
