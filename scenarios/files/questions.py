@@ -1,8 +1,12 @@
-"""Collects all questions about a refused file in one message, with a mapping to fill in.
+"""Builds the one message that lists all questions about a data file that could not be read.
 
-The mapping has the options that the scenario gave, and a "?" for each answer. It never has an
-answer itself, so pasting it unread can't misread the file. To find the questions that lie behind
-the first one, the file is read again on trial with example answers, which are then discarded.
+A *question* is an ``OptionNeeded`` error: the file is ambiguous, and one of its options in the
+scenario would settle the matter. The message ends with options to fill in, such as ``balances = {
+file = "cash.csv", decimal = "?" }``. It never fills in an answer itself, so pasting it unread can't
+misread the file.
+
+A reader stops at its first question. To find the later ones, the file is read again with example
+answers, which are then discarded. Such a reading is called a *trial*.
 """
 
 from __future__ import annotations
@@ -28,7 +32,9 @@ MAX_TRIALS: Final = 30
 MAX_UNSAMPLED: Final = 5_000
 """Trials read only a sample of a table with more rows than this, or ten times as many cells."""
 _ENDS: Final = 500
+"""The maximum number of rows that a sample takes from each end of a table."""
 _VALUES: Final = 100
+"""The number of each column's distinct values that a sample includes."""
 
 _CHOICES: Final = {
     "units.amount": 'a currency, a scale or both, like "EUR", "ones" or "EUR million"',
@@ -49,24 +55,27 @@ def refusal(
     unanswered: Mapping[str, Any],
     read: Callable[[Reading], Any],
 ) -> list[str]:
-    """The lines of the message for a file that ``read`` refused with ``cause``, or that has
-    ``unanswered`` options besides ``options``."""
+    """Returns the lines of the message that refuses a file.
+
+    ``cause`` is the error that ``read`` raised, if any. ``unanswered`` has the options whose value
+    in the scenario is still "?", and ``options`` has the others.
+    """
     if cause is not None and not isinstance(cause, OptionNeeded):
         return [explained(cause, options)]
     trials = _Trials(read)
     asked, error = trials.after(options) if cause is None else trials.following(cause, options)
-    paths = {path for it in asked for path in _paths(it.options)}
-    for path in (it for it in _paths(unanswered) if it not in paths):
+    paths = {path for question in asked for path in _paths(question.options)}
+    for path in (candidate for candidate in _paths(unanswered) if candidate not in paths):
         entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
         asked.append(OptionNeeded(f'{".".join(path)} is still "{OPEN}"', **entry))
     given = options.stated()
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
     lines = [f"{options.file} {task}"]
-    ordered = sorted(asked, key=lambda it: bool(it.guesses))
-    for guesses, group in groupby(ordered, key=lambda it: it.guesses):
+    ordered = sorted(asked, key=lambda question: bool(question.guesses))
+    for guesses, group in groupby(ordered, key=lambda question: question.guesses):
         if guesses:
             lines.append(f"# only if the meanings are like {inline(guesses)}, which is a guess:")
-        lines += [f"# {line}" for it in group for line in _comment(it, options)]
+        lines += [f"# {line}" for question in group for line in _comment(question, options)]
     for question in asked:
         given = merged(merged(given, _masked(question.options)), question.certain)
     if error is not None:
@@ -75,8 +84,11 @@ def refusal(
 
 
 def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
-    """Turn the proposals about a file that was read into warnings and notes. Each setting is tried
-    first, on the directory of ``options``, which must be as it was before the file was read."""
+    """Turns the proposals about a successfully read file into warnings and notes.
+
+    A proposal suggests a setting, which is shown only if a trial can read the file with it. The
+    directory of parties in ``options`` must be as it was before the file was read.
+    """
     summary = options.summary
     for proposal in summary.proposals:
         text = proposal.cause
@@ -114,7 +126,7 @@ class _Trials:
         self._left = MAX_TRIALS
 
     def after(self, options: Reading) -> tuple[list[OptionNeeded], FileError | None]:
-        """The questions that ``options`` leave open, and an error that no option resolves."""
+        """Runs trials from ``options``; returns their questions, and any error that ended them."""
         if not self._left:
             return [], None
         self._left -= 1
@@ -129,45 +141,55 @@ class _Trials:
     def following(
         self, question: OptionNeeded, options: Reading
     ) -> tuple[list[OptionNeeded], FileError | None]:
-        """``question``, and those that follow from any of its example answers that can be read."""
+        """Returns ``question`` and the questions that follow from its example answers, with any
+        error that ended the trials. Answers that lead to an error count only if all do."""
         outcomes = []
         for example in question.examples:
             if (further := options.assuming(example)) != options.resolved():
                 outcomes.append(self.after(further))
-                guesses = {k: it for k, it in example.get("meanings", {}).items() if it != IGNORE}
+                meanings = example.get("meanings", {})
+                guesses = {name: field for name, field in meanings.items() if field != IGNORE}
                 for later in outcomes[-1][0]:
                     later.guesses = guesses | later.guesses
-        readable = [it for it in outcomes if it[1] is None] or outcomes[:1] or [([], None)]
+        readable = (
+            [outcome for outcome in outcomes if outcome[1] is None] or outcomes[:1] or [([], None)]
+        )
         asked = [] if question.is_spurious else [question]
-        for later in (it for questions, _ in readable for it in questions):
+        for later in (entry for questions, _ in readable for entry in questions):
             if not _is_covered(later, asked):
                 asked.append(later)
         return asked, readable[0][1]
 
 
 def sampled(sheet: Sheet) -> Sheet:
-    """The rows of a long sheet that trials read: the first and last ones, and those that are the
-    first with an empty cell or with one of a column's first values."""
+    """Reduces a long sheet to a sample for trials: the rows at both ends, and for each column the
+    first row with an empty cell and the first row with each of its first ``_VALUES`` values."""
     count, size = len(sheet.rows), sum(len(row.cells) for row in sheet.rows)
     if max(count, size // 10) <= MAX_UNSAMPLED:
         return sheet
+    # Wide tables get fewer rows: about ``10 * _ENDS`` cells at each end.
     ends = min(_ENDS, 10 * _ENDS * count // size + 1)
     kept = {*range(ends), *range(count - ends, count)}
     for cells in zip_longest(*(row.cells for row in sheet.rows), fillvalue=""):
         values = {*islice(dict.fromkeys(cells), _VALUES), *([""] if "" in cells else ())}
         kept.update(map(cells.index, values))
-    return replace(sheet, rows=tuple(sheet.rows[it] for it in sorted(kept)))
+    return replace(sheet, rows=tuple(sheet.rows[index] for index in sorted(kept)))
 
 
 def _is_covered(question: OptionNeeded, asked: Sequence[OptionNeeded]) -> bool:
     """Whether the answers to the ``asked`` questions also answer ``question``."""
-    own = question.options
-    if any(isinstance(it, list) for it in own.values()):
-        return any(it.options == own for it in asked)
-    headers = {*own.get("columns", {}).values(), *own.get("where", ())}
-    paths = {("meanings", it) for it in headers} if own.keys() <= {"columns", "where"} else None
-    known = {path for it in asked for path in _paths(it.options)}
-    return {*_paths(own)} <= known or bool(paths and paths <= known)
+    needed = question.options
+    if any(isinstance(value, list) for value in needed.values()):
+        return any(earlier.options == needed for earlier in asked)
+    # A question on which column to read or filter by is also answered by that column's meaning.
+    headers = {*needed.get("columns", {}).values(), *needed.get("where", ())}
+    paths = (
+        {("meanings", header) for header in headers}
+        if needed.keys() <= {"columns", "where"}
+        else None
+    )
+    known = {path for earlier in asked for path in _paths(earlier.options)}
+    return {*_paths(needed)} <= known or bool(paths and paths <= known)
 
 
 def _paths(options: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:
@@ -188,16 +210,18 @@ def _masked(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _comment(question: OptionNeeded, options: Reading) -> list[str]:
-    """A question with its example answer, its sample values and its choices."""
+    """The lines that explain a question: its example answer, sample values and possible answers."""
     example = answered(question.options)
     # A list without the scenario's entries would drop them if it were pasted.
-    lists = {name: getattr(options, name) for name, it in example.items() if isinstance(it, list)}
+    lists = {
+        name: getattr(options, name) for name, value in example.items() if isinstance(value, list)
+    }
     example = merged(lists, example)
     choices = (".".join(path) for path in _paths(question.options))
     return [
         f"{options.file}{question}" + (f": {assignments(example)}" if example else ""),
-        *(f"  {it}" for it in question.details),
-        *(f"  {it} is {_CHOICES[it]}" for it in choices if it in _CHOICES),
+        *(f"  {detail}" for detail in question.details),
+        *(f"  {option} is {_CHOICES[option]}" for option in choices if option in _CHOICES),
     ]
 
 

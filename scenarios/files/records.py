@@ -1,4 +1,9 @@
-"""The rows of a table whose header was found, and the parsing of their numbers and dates."""
+"""The types in which all readers of data files see a table, and the parsing of its cells.
+
+A reader describes each field that it expects, such as "amount", by a ``Column``. ``table.read``
+then returns a ``Table`` with one ``Record`` for each row of data. A *scale* is a multiplier of
+amounts, such as "million" or "K".
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ HARMLESS: Final = re.compile(
     r"|(street |postal |e ?mail )?address( line)?|street|post ?code|postal code|zip( code)?"
     r"|e ?mail|(tele)?phone)( ?\d)?"
 )
-"""The headers of notes, descriptions, serial numbers and addresses."""
+"""Matches the headers of columns that can be left unread: notes, row numbers and addresses."""
 
 ERRORS: Final = (
     "#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", UNCALCULATED,
@@ -50,7 +55,10 @@ _PLACEHOLDER: Final = re.compile(r"[\W_0]*|nan|NaN|(?i:n[/.]?a\.?|nil|null|none|
 
 
 def is_placeholder(text: str) -> bool:
-    """Whether a cell's text stands for a missing name, as "N/A" and "-" do. Nan is a city."""
+    """Whether a cell's text stands for a missing name, as "N/A" and "-" do.
+
+    "nan" and "NaN" count, but not "Nan", which is the name of a city.
+    """
     return bool(_PLACEHOLDER.fullmatch(text))
 
 
@@ -65,9 +73,11 @@ class Column(msgspec.Struct, frozen=True):
     alternative: str = ""
     """The key of a column that can take the place of this required one."""
     replaces: str = ""
-    """The key of a required column that this one replaces, if mapped or if no other can be it."""
+    """The key of a required column that this one replaces, if the options map a header to this one,
+    or if no header can be the required column."""
     doubtful: Collection[str] = ()
-    """The names that have other meanings too, and so are asked about beside unknown headers."""
+    """The ``names`` that are ambiguous; the user must confirm them if the table has unknown
+    headers."""
     summed: bool = False
     """Whether a row of totals holds the sum of this column."""
     meaning: str = ""
@@ -144,15 +154,15 @@ class Table(msgspec.Struct, frozen=True):
     formats: dict[int, frozenset[str]] = {}
     """In a workbook, the number formats of each column that is read, by its number from 1."""
     settled: dict[tuple[str, str, str], tuple[str, int | None]] = {}
-    """The asset and scale of bare numbers so far, by field, row's asset and default currency."""
+    """Caches the asset and scale of numbers without a unit, by (field, row's asset, currency)."""
     own_units: dict[str, str] = {}
     """Each column's unit as the file states it, whatever the options say."""
     six_digits: Callable[[int], str] | None = None
-    """A function that returns the order of a column's dates of six digits; empty if unknown."""
+    """Gives the order of day, month and year in a column's dates such as 270104; "" if unknown."""
     codes: Codes = frozenset()
     """The scenario's currencies, whose signs and languages the cells may use."""
     read_dates: dict[int, dict[str, tuple[CellEntry, datetime.date]]] = {}
-    """By column and text, the first cell that was read as a date, and that date."""
+    """Caches parsed dates: column -> text -> (the first cell with that text, its date)."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[CellEntry]:
@@ -173,16 +183,18 @@ class Table(msgspec.Struct, frozen=True):
             raise _at(cell, error) from None
 
     def marks(self, key: str) -> frozenset[str]:
-        """The distinct texts beside the numbers of a column, without signs and "Cr"."""
+        """The distinct units beside the numbers of a column, without signs and "Cr" for credit."""
         if key not in self._marks:
-            numbers = (written(plain_sign(str(it.value))) for it in self.column(key))
-            units = {it.unit for it in numbers if it}
-            self._marks[key] = frozenset(re.sub(r"(?i) +cr\.?$", "", it) for it in units)
+            numbers = (written(plain_sign(str(cell.value))) for cell in self.column(key))
+            units = {number.unit for number in numbers if number}
+            self._marks[key] = frozenset(re.sub(r"(?i) +cr\.?$", "", unit) for unit in units)
         return self._marks[key]
 
     def figure(self, cell: CellEntry) -> tuple[Decimal, str]:
-        """An amount or price with the sign that its cell shows, and the unit beside it. Raises
-        ``FileError`` for a character that is neither, since it may be a sign."""
+        """Parses an amount or price; returns the signed number as its cell shows it, and its unit.
+
+        Raises ``FileError`` for an unknown symbol, since that may stand for a minus.
+        """
         if isinstance(cell.value, Decimal):
             codes = self.formats.get(cell.column, frozenset())
             return shown_number(cell.format, cell.value, codes) if cell.format else cell.value, ""
@@ -191,9 +203,9 @@ class Table(msgspec.Struct, frozen=True):
         symbol = unit and stray_symbol(unit)
         may_be_scale = unit.lower() in ("k", "m", "b") and text.startswith(unit)
         if symbol or may_be_scale:  # as in S/5, and in K5, which is five kwacha
-            users = [code for code in self.codes if unit in signs_of(code)]
-            if len(users) == 1:
-                return number, users[0]
+            currencies = [code for code in self.codes if unit in signs_of(code)]
+            if len(currencies) == 1:
+                return number, currencies[0]
         if symbol:
             text = f'"{cell.value}" has the unknown symbol {symbol}; write a sign as a minus, '
             raise FileError(f"{text}and a currency as its code", cell.line, cell.column)

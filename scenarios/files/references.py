@@ -1,4 +1,9 @@
-"""Finds references to data files in a scenario document."""
+"""Finds the fields of a scenario that name a data file in place of a value.
+
+A *document* is a scenario's parsed TOML, before validation. A *reference* in it is a path, as in
+``balances = "cash.csv"``, or a table with options, as in ``{ file = "cash.csv", decimal = "," }``.
+``substitution.py`` replaces the references by the files' contents.
+"""
 
 from __future__ import annotations
 
@@ -27,15 +32,15 @@ def file_fields(document: dict[str, Any]) -> list[tuple[dict[str, Any], str, str
 
 
 def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
-    """Every file that ``expand`` would read, each once."""
-    found: dict[Path, None] = {}
+    """The paths of all data files that a document refers to, each once."""
+    paths: dict[Path, None] = {}
     for table, key, _, _ in _places(document):
         value = table[key]
         for item in value if isinstance(value, list) else [value]:
             name = item.get("file") if isinstance(item, dict) else is_file(item) and item
             if isinstance(name, str) and not (isinstance(item, dict) and "text" in item):
-                found[folder / with_slashes(name, folder)] = None
-    return list(found)
+                paths[folder / with_slashes(name, folder)] = None
+    return list(paths)
 
 
 def move_files(document: dict[str, Any], folder: Path) -> None:

@@ -1,4 +1,8 @@
-"""Adds a remedy to each error in a data file, and reports all unreadable rows at once."""
+"""Adds a *remedy*, a sentence on what the user can do, to each error in a data file.
+
+The readers convert their rows through ``converted``, which reports all unreadable rows at once and
+suggests the option that skips them.
+"""
 
 from __future__ import annotations
 
@@ -49,11 +53,12 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
 
 def abridged(lines: Sequence[int]) -> list[int | str]:
     """Shorten ascending line numbers by replacing each long consecutive run with a range."""
-    found: list[int | str] = []
-    for _, group in groupby(enumerate(lines), key=lambda it: it[1] - it[0]):
+    entries: list[int | str] = []
+    # Consecutive line numbers have the same difference from their index.
+    for _, group in groupby(enumerate(lines), key=lambda pair: pair[1] - pair[0]):
         run = [line for _, line in group]
-        found += [f"{run[0]}-{run[-1]}"] if len(run) > MAX_SKIPPED else run
-    return found
+        entries += [f"{run[0]}-{run[-1]}"] if len(run) > MAX_SKIPPED else run
+    return entries
 
 
 def converted(
@@ -67,16 +72,18 @@ def converted(
     Raises one ``FileError`` for all unreadable rows, unless the options skip them. An error with
     its own remedy, such as an ambiguous date, is raised at once and is never skipped.
     """
-    summary, values, kept, lines = options.summary, [], [], []
+    summary, values, readable, lines = options.summary, [], [], []
     first: FileError | None = None
     for record in found.records if records is None else records:
         is_hidden = record.line in summary.hidden_lines
         before = None
+        # Converting a row adds to the summary's totals. With a copy, that can be undone for a
+        # skipped row, and the share of a hidden row can be told.
         if options.unreadable or is_hidden:
             before = dict(summary.totals), dict(summary.rounded)
         try:
             values.append(convert(record))
-            kept.append(record)
+            readable.append(record)
             if before is not None and is_hidden:
                 summary.count_as_hidden(before[0])
         except FileError as error:
@@ -88,14 +95,14 @@ def converted(
             if before is not None:
                 summary.totals, summary.rounded = before
     if first is not None:
-        if not kept:
+        if not readable:
             text = f"{first.message}; no row can be read: correct the cells, name other columns "
             text += "with the option columns, or use another file"
             raise FileError(text, first.line, first.column, Remedy.STATED)
         if not options.unreadable:
             raise skipping(first, lines, by_line=len(lines) <= MAX_SKIPPED)
-        summary.rows = len(kept)
+        summary.rows = len(readable)
         text = f"rows skipped as unreadable: {len(lines):,} (line {listed(lines)})"
         summary.note(f"{text}; the first: {first.message}")
     doubt_dates(found, summary)
-    return values, replace(found, records=tuple(kept))
+    return values, replace(found, records=tuple(readable))

@@ -1,6 +1,8 @@
-"""Replaces file references in a scenario document with the files' contents.
+"""Replaces the references to data files in a parsed scenario with the files' contents.
 
-A later error in one of these values names the file, the line and the column that it came from.
+The loader calls ``fill`` before validation: ``balances = "cash.csv"`` becomes the list of balances
+that the scenario could have spelled out. The origin of each value is remembered, so that a later
+validation error names the file, the line and the column that the value came from.
 """
 
 from __future__ import annotations
@@ -59,6 +61,7 @@ _MAX_ROW_ERRORS: Final = 5
 """The maximum number of a file's rows whose errors are shown individually."""
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(.+))?")
+"""Matches the end of an error's path, such as ``[3].amount``: the item's index and its field."""
 _OF_TIME: Final = ("time", "date", "deadline")
 """The fields of a log's row that a wrong time zone can make invalid."""
 
@@ -110,14 +113,14 @@ def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
 def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | None:
     """Trace an error in an imported value to its file: (scenario field, error with its line)."""
     for path, (_, places, shifts) in origins.items():
-        found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
-        if found is not None and int(found[1]) < len(places):
-            place = places[int(found[1])]
-            field = found[2] or ""
+        item = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
+        if item is not None and int(item[1]) < len(places):
+            place = places[int(item[1])]
+            field = item[2] or ""
             parts = re.findall(r"\w+", field) or [""]
             column = place.columns.get("_".join(parts)) or place.columns.get(parts[0], 0)
             named = f"{field}: " if error.message.startswith("missing") and not column else ""
-            shift = next((it for it in shifts if place.line in it.lines), None)
+            shift = next((candidate for candidate in shifts if place.line in candidate.lines), None)
             if shift and field in _OF_TIME:
                 return path, _after_shift(error.message, place.line, shift)
             remedy = Remedy.STATED if error.has_remedy else Remedy.GENERAL
@@ -126,8 +129,10 @@ def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | N
 
 
 def _after_shift(message: str, line: int, shift: Shift) -> FileError:
-    """An error in a row whose time may have been converted wrongly. The row itself may be right,
-    so the remedy is that for the time zone."""
+    """Builds the error for a row whose time may have been converted from the wrong time zone.
+
+    The row itself may be right, so the remedy concerns the time zone.
+    """
     text = f"{message}; this row's time may be misread: {shift.text}"
     if shift.setting:
         return OptionNeeded(text, line, **shift.setting)
@@ -143,8 +148,9 @@ def fill(
 ) -> tuple[list[ScenarioError], Located]:
     """Replace file references in a parsed scenario by the files' contents, in place.
 
-    Return the errors from reading the files, and a function that adds the file, line and column to
-    a later validation error about an imported value.
+    ``places`` comes from ``references.file_fields``. Return the errors from reading the files, and
+    a function that adds the file, line and column to a later validation error about an imported
+    value.
     """
     errors: list[ScenarioError] = []
     origins: Origins = {}
@@ -220,7 +226,8 @@ def fill(
 
 
 def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], report: Report) -> None:
-    """Add the balances in a list of participants, except to the accounts that a register lists."""
+    """Add the balances from ``genesis.parties`` for the accounts that ``genesis.balances``
+    lacks."""
     registered = {str(row.get("account")) for row in tables(genesis, "balances")}
     if both := sorted(registered & {row["account"] for row in holdings}):
         report(f"genesis.balances replaces the amounts in genesis.parties of {listed(both)}")
@@ -231,7 +238,7 @@ def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], repor
 def _currencies(directory: Directory) -> dict[str, str]:
     """Map currency codes, series ids and "" (the default) to currencies."""
     genesis = directory.genesis
-    series = {id_: genesis.currency_of(it) for id_, it in directory.series.items()}
+    series = {id_: genesis.currency_of(terms) for id_, terms in directory.series.items()}
     return {code: code for code in genesis.currencies} | {"": genesis.home} | series
 
 
@@ -301,7 +308,9 @@ def _content(
 def _content_or_refusal(
     use: str, options: Reading, unanswered: dict[str, Any], folder: Path
 ) -> Content | list[str]:
+    """Read a data file; return its content, or the lines of the message that refuses it."""
     options.directory.begin_file(id_ for name, id_ in options.names.items() if id_ != name)
+    # Reading adds parties to the directory, so trial readings need a copy from before.
     untouched = replace(options, directory=options.directory.detached())
     try:
         read = _reader(use, options.resolved(), folder)
@@ -330,24 +339,28 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     if use == "calendar" and not data.startswith(WORKBOOK):
         text = decoded(unfolded(data, MAX_LINES), options.encoding, options.warn)
         if text.lstrip().lower().startswith(ICALENDAR) or "\nBEGIN:VEVENT" in text:
-            return lambda it: of_days(from_icalendar(text, it), it)
+            return lambda reading: of_days(from_icalendar(text, reading), reading)
     options.refuse_others("this kind of table", *OPTIONS[use])
-    found = sheets(data, options.encoding, size, options.warn)
-    if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
+    all_sheets = sheets(data, options.encoding, size, options.warn)
+    if skipped.last_start > (
+        end := max((sheet.rows[-1].line for sheet in all_sheets if sheet.rows), default=0)
+    ):
         raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
     if use != "latency":  # its columns may be separated by spaces
         refuse_fixed_width(data, options.encoding)
-    sample = cache(lambda: list(map(sampled, found)))
+    sample = cache(lambda: list(map(sampled, all_sheets)))
 
     def read(reading: Reading) -> Content:
-        used = sample() if reading.is_trial and use != "latency" else found
+        used = sample() if reading.is_trial and use != "latency" else all_sheets
         try:
             return read_chosen(KINDS[use], used, reading)
         except OptionNeeded as question:
             if "sheet" in question.options:
-                question.details.append(f"its sheets are {inline([it.name for it in found])}")
-            rows = sum(len(it.rows) for it in used)
-            if used != found:
+                question.details.append(
+                    f"its sheets are {inline([sheet.name for sheet in all_sheets])}"
+                )
+            rows = sum(len(sheet.rows) for sheet in used)
+            if used != all_sheets:
                 question.is_spurious = "lines" in question.options  # a sample has other sums
                 question.details.append(f"this covers only a sample of {rows:,} rows")
             elif "meanings" in question.options and question.line and rows > SAMPLED_ROWS:

@@ -1,4 +1,9 @@
-"""The record of what was read from a data file, which ``validate`` and ``show`` print."""
+"""The record of what was read from a data file, which ``validate`` and ``show`` print.
+
+Besides rows and totals, it collects remarks of three weights. A *note* appears only in the summary.
+A *caution* is also printed before a run whose dates it concerns. A *warning* says that the result
+may be wrong, and the closing line of a run repeats it.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +21,23 @@ from scenarios.support.short_lists import listed
 
 
 class Proposal(msgspec.Struct, frozen=True):
-    """A warning or hint with a setting, which is shown only if the file can be read with it."""
+    """A warning or hint that suggests an option, its ``setting``. The suggestion is shown only if
+    the file can be read with that setting."""
 
     cause: str
     condition: str
     """The words that lead up to the setting: "if the column means something else"."""
     setting: dict[str, Any]
     is_hint: bool = False
-    """Whether it is a note, which is dropped if the setting fails, and not a warning."""
+    """If true, the proposal becomes a note instead of a warning, or nothing if its setting
+    fails."""
     alternative: tuple[str, dict[str, Any]] | None = None
-    """The condition and setting that confirm the present reading; they need no trial."""
+    """The condition and setting that confirm how the file was read; they are shown untested."""
 
 
 class Shift(msgspec.Struct, frozen=True):
-    """Times that were converted, although their zone is the market's own in another season."""
+    """A doubtful conversion of a log's times: their stated zone is the market's own in another
+    season, such as winter time in July, so they may have been meant as local times."""
 
     lines: set[int]
     text: str
@@ -66,11 +74,12 @@ class FileSummary(msgspec.Struct, kw_only=True):
     run_warnings: list[str] = []
     """The ``warnings_between`` the first and last date of the run, once the scenario has loaded."""
     amount_doubt: str = ""
-    """Describes the first cell whose scenario notation misleads; the loader reports it."""
+    """Describes the first cell that would mean another amount in a scenario; the loader reports
+    it."""
     date_doubt: str = ""
     """The warning that the dates may be wrong, which errors about the rows repeat."""
     encoding_doubt: str = ""
-    """The one of the ``warnings`` that says that the encoding is a guess."""
+    """The entry of ``warnings`` that says that the encoding is a guess, if there is one."""
     sheet: str = ""
     """The name of the worksheet that has the table; empty for a text file."""
     hidden_lines: set[int] = set()
@@ -88,8 +97,11 @@ class FileSummary(msgspec.Struct, kw_only=True):
         self.warn(text + self.advice.ending(text, setting))
 
     def warn(self, text: str) -> None:
-        """Add a warning, unless it is there already. It enters ``Run.warnings``, on which programs
-        rely, so a new doubt about a file that used to load belongs in ``recommend``."""
+        """Add a warning, unless it is there already.
+
+        Programs rely on ``Run.warnings``, which includes it. A new kind of remark about files that
+        an earlier release accepted therefore belongs in ``recommend``.
+        """
         if text not in self.warnings:
             self.warnings.append(text)
 
@@ -131,12 +143,14 @@ class FileSummary(msgspec.Struct, kw_only=True):
     def __str__(self) -> str:
         lines = [f"read {self.file} ({self.field}): {self.extent}"]
         if self.ignored:
-            lines.append("  ignored columns: " + ", ".join(f'"{it}"' for it in self.ignored))
+            lines.append(
+                "  ignored columns: " + ", ".join(f'"{header}"' for header in self.ignored)
+            )
         lines += [f"  {note}" for note in self.notes]
         for asset, (count, change) in self.rounded.items():
             total = f"{change.normalize():+,f} {self.currencies.get(asset, asset)}"
             lines.append(f"  rounded amounts of {asset}: {count:,}; the total changes by {total}")
-        lines += [f"  warning: {it}" for it in self.warnings]
+        lines += [f"  warning: {warning}" for warning in self.warnings]
         return "\n".join(map(printable, lines))
 
     def amounts(self, totals: dict[str, int]) -> str:

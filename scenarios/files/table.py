@@ -1,7 +1,11 @@
 """Reads the records below a table's header, skipping titles, totals and notes.
 
-A reader lists its ``Column``s, calls ``read`` with the header and the file's options, and converts
-the records. It must also pass the table to ``unused.account_for``.
+The reader of each kind of data file lists its ``Column``s, calls ``read`` with the header and the
+file's options, and converts the records. It must also pass the table to ``unused.account_for``.
+
+The options come from the scenario. ``skip`` leaves out lines, and ``where`` selects rows by a
+column's value, as in ``where = { Currency = "EUR" }``. A row is *doubtful* if it may be a total of
+other rows, and *damaged* if a merged cell or a stray comma makes its amount unreliable.
 """
 
 from __future__ import annotations
@@ -52,6 +56,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     skip = SkippedLines(options)
     rows = [row for row in sheet.rows[header.index + 1 :] if row.line not in skip]
     units = {key: unit for key, unit in places.values() if unit}
+    # The first row may hold units, such as "EUR million", which add to those in the header.
     if rows and _is_units(rows[0], places, columns):
         for number, (key, _) in places.items():
             if number < len(rows[0].cells) and rows[0].cells[number]:
@@ -60,55 +65,62 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         del rows[0]
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     if remarks:
-        options.summary.note(f"skipped as titles: {listed(quoted(it.text) for it in remarks)}")
+        options.summary.note(f"skipped as titles: {listed(quoted(row.text) for row in remarks)}")
     records, damaged = _records(header, rows, columns, options, remarks)
+    # A sheet without a separator is from a workbook, whose limit grows by a factor of 2 at most.
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
         raise too_large(limit, "rows")
     names = header.names
     apply_nil_names(records, options)
-    # Totals must be read before `where` can select, so the formats follow its likely choice.
-    own, others = _likely_selection(records, header, options)
-    found = Table(
+    # Totals must be parsed before `where` can select rows, so the formats of numbers and dates are
+    # inferred from the rows that it will probably select.
+    likely, others = _likely_selection(records, header, options)
+    table = Table(
         records=tuple(records),
         units=units | {key: words(unit) for key, unit in options.units.items()},
         own_units=units,
         codes=options.codes,
-        numbers=_number_formats(header, own, others, columns, options),
-        dates=_date_format([*own, *others], options),  # The first clear date decides.
-        six_digits=_six_digit_orders(own, others, names, options),
+        numbers=_number_formats(header, likely, others, columns, options),
+        dates=_date_format([*likely, *others], options),  # The first clear date decides.
+        six_digits=_six_digit_orders(likely, others, names, options),
         remarks=tuple(remarks[: 2 * DEEPEST_HEADER]),
         headers={key: names[number] for number, (key, _) in places.items()},
     )
-    _check_options(found, names, options)
-    skipped = [_record(it, places) for it in sheet.rows[header.index + 1 :] if it.line in skip]
+    _check_options(table, names, options)
+    skipped = [_record(row, places) for row in sheet.rows[header.index + 1 :] if row.line in skip]
     hidden = {row.line for row in rows if row.is_hidden}
-    records, doubts = without_totals(found, columns, skipped, [it.line for it in remarks], options)
+    # Remove the rows of totals, and keep them for the check of double counting below.
+    records, doubts = without_totals(
+        table, columns, skipped, [row.line for row in remarks], options
+    )
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
     selecting = _selecting_columns(header, options)
     if not sheet.separator:
         for record, index in product(records, selecting):
             record.refuse_uncalculated(index)
-    has_totals = len(records) < len(found.records) or "total" in options.lines.values()
-    kept = {it.line for it in records}
-    totals = [it for it in found.records if it.line not in kept]
-    totals += [it for it in skipped if options.lines.get(str(it.line)) == "total"]
-    skipped = [it for it in skipped if options.lines.get(str(it.line)) != "total"]
-    found = replace(found, records=tuple(records))
+    has_totals = len(records) < len(table.records) or "total" in options.lines.values()
+    non_total_lines = {record.line for record in records}
+    totals = [record for record in table.records if record.line not in non_total_lines]
+    totals += [record for record in skipped if options.lines.get(str(record.line)) == "total"]
+    skipped = [record for record in skipped if options.lines.get(str(record.line)) != "total"]
+    table = replace(table, records=tuple(records))
+    # Apply `where`. Only the rows that it selects must be free of damage and doubt.
     records = _selected(records, header, doubts.lines, options)
-    lines = {it.line for it in records}
+    lines = {record.line for record in records}
     _refuse_doubtful(lines, damaged, doubts, hidden, options)
     if not sheet.separator:
         for record, index in product(records, places):
             record.refuse_uncalculated(index)
-    for record in found.records:
+    for record in table.records:
         if record.line in doubts.questions and record.line not in lines:
             doubts.warn_if_total_of_groups(record, selecting, options)
-    if any(it.summed for it in columns):
-        if has_totals or not question_sum(found, records, options):
-            doubt_double_counting(found, totals, skipped, lines, header, options)
+    if any(column.summed for column in columns):
+        if has_totals or not question_sum(table, records, options):
+            doubt_double_counting(table, totals, skipped, lines, header, options)
         if options.skip:
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
+    # Record what the reader and the summary need to know about the remaining rows.
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     if hidden:
@@ -116,11 +128,12 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     unread = {n: names[n] for n in sorted(filled) if n not in places}
     if len(records) * len(unread) > size * MAX_AREA:
         raise too_large(size * MAX_AREA, "cells, counting empty ones")
-    found = replace(found, records=tuple(records), unread=unread)
-    for number, (key, _) in () if sheet.separator else places.items():
-        found.formats[number + 1] = frozenset(it.format for it in found.column(key))
-    warn_of_unused_defaults(found, options)
-    return found
+    table = replace(table, records=tuple(records), unread=unread)
+    if not sheet.separator:
+        for number, (key, _) in places.items():
+            table.formats[number + 1] = frozenset(cell.format for cell in table.column(key))
+    warn_of_unused_defaults(table, options)
+    return table
 
 
 def _refuse_doubtful(
@@ -143,7 +156,9 @@ def _refuse_doubtful(
 
 def _selecting_columns(header: Header, options: Reading) -> list[int]:
     """The indexes of the columns that ``where`` names."""
-    return [n for n, name in enumerate(header.names) if any(same(name, it) for it in options.where)]
+    return [
+        n for n, name in enumerate(header.names) if any(same(name, key) for key in options.where)
+    ]
 
 
 def _check_options(found: Table, names: list[str], options: Reading) -> None:
@@ -201,7 +216,7 @@ def _records(
                     raise error
                 damaged[row.line] = error
             if header.sheet.separator == "," and any(row.cells[len(title) :]):
-                numeric = (record.cells.get(it.key) for it in columns if it.numeric)
+                numeric = (record.cells.get(column.key) for column in columns if column.numeric)
                 if split := _split_number(row, filter(None, numeric)):
                     # A split shifts the later cells, so they can't tell if the row is selected.
                     if not options.where or split.column <= last_selecting:
@@ -225,29 +240,33 @@ def _selected(
     ``FileError`` if there are none."""
     names = header.names
     for name, value in options.where.items():
-        like = [n for n, it in enumerate(names) if it == name]
-        like += [n for n, it in enumerate(names) if same(it, name)]
-        if not like and name != SECTION:
+        indexes = [n for n, title in enumerate(names) if title == name]
+        indexes += [n for n, title in enumerate(names) if same(title, name)]
+        if not indexes and name != SECTION:
             text = f'where names the unknown column "{name}"{did_you_mean(name, names)}'
             raise FileError(text, remedy=Remedy.OPTION)
-        shown = _shown_ids(header, like[0], value) if like else {}
-        cells = [shown.get(it.line, it.at(like[0])) if like else it.section for it in records]
+        shown = _shown_ids(header, indexes[0], value) if indexes else {}
+        cells = [
+            shown.get(record.line, record.at(indexes[0])) if indexes else record.section
+            for record in records
+        ]
         labels = [cell for cell in cells if cell]
+        # A "|" separates alternatives, unless a cell has the whole value.
         wanted = [value] if folded(value) in map(folded, set(cells)) else value.split("|")
         keys = set(map(folded, wanted))
-        chosen = {it for it in set(cells) if folded(it) in keys}
+        chosen = {cell for cell in set(cells) if folded(cell) in keys}
         repeated = _repeated(cells)
         if options.blanks == "repeat":
             cells = repeated
         elif not options.blanks and _labels_groups(cells, records, doubtful):
-            if [it in chosen for it in cells] != [it in chosen for it in repeated]:
+            if [cell in chosen for cell in cells] != [cell in chosen for cell in repeated]:
                 cause = f'empty cells of "{name}" are taken to repeat the cell above'
                 options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
             cells = repeated
         present = set(map(folded, set(cells)))
-        for absent in (it for it in wanted if folded(it) not in present):
+        for absent in (label for label in wanted if folded(label) not in present):
             text = f'no row has {name} = "{absent}"{did_you_mean(absent, labels)}'
-            text += "" if like or labels else "; the lines that are read include no heading"
+            text += "" if indexes or labels else "; the lines that are read include no heading"
             raise FileError(text, remedy=Remedy.OPTION)
         kept = [record for record, cell in zip(records, cells, strict=True) if cell in chosen]
         options.summary.note(f'{len(kept):,} of {len(records):,} rows have {name} = "{value}"')
@@ -264,8 +283,10 @@ def _repeated(cells: list[str]) -> list[str]:
 
 
 def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
-    """The lines that have an unwanted value in a column of ``where``, even if empty cells repeat
-    the one above. Unlike the final selection, this needs no knowledge of notes and totals."""
+    """The lines that ``where`` is sure to leave out, even if empty cells repeat the one above.
+
+    Unlike the final selection, this needs no knowledge of which rows are notes and totals.
+    """
     rows = header.sheet.rows[header.index + 1 :]
     lines = set()
     for name, value in options.where.items():
@@ -288,9 +309,9 @@ def _likely_selection(
     lines = lines_of_other_groups(header, options)
     if section := options.where.get(SECTION):
         wanted = set(map(folded, (section, *section.split("|"))))
-        lines.update(it.line for it in records if folded(it.section) not in wanted)
-    own = [it for it in records if it.line not in lines]
-    return own, [it for it in records if it.line in lines]
+        lines.update(record.line for record in records if folded(record.section) not in wanted)
+    likely = [record for record in records if record.line not in lines]
+    return likely, [record for record in records if record.line in lines]
 
 
 def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection[int]) -> bool:
@@ -304,10 +325,12 @@ def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection
 
 
 def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
-    """By line, the cells of a workbook's column that are shown as a choice in ``value``."""
-    wanted, rows = folded(value).split("|"), (it for it in header.sheet.rows if it.formats)
-    cells = (it for row in rows for it in _record(row, {index: ("id", "")}).cells.values())
-    return {it.line: it.text for it in cells if folded(it.text) in wanted}
+    """Line -> displayed text, for the cells of a workbook's column that ``value`` selects by that
+    text. For example, the number 42 may be displayed as 0042."""
+    wanted = folded(value).split("|")
+    rows = (row for row in header.sheet.rows if row.formats)
+    cells = (cell for row in rows for cell in _record(row, {index: ("id", "")}).cells.values())
+    return {cell.line: cell.text for cell in cells if folded(cell.text) in wanted}
 
 
 def _split_number(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
@@ -327,51 +350,60 @@ def _number_formats(
     columns: tuple[Column, ...],
     options: Reading,
 ) -> Callable[[int], Numbers]:
-    """Return a function that gives a column (counted from 1) the number parser inferred from its
-    cells. The unnamed columns of a matrix share one parser. The rows that are ``left_out``
-    count only if they agree, and ``records`` don't show the decimal mark."""
-    separator, numeric = header.sheet.separator, {it.key: it for it in columns if it.numeric}
-    others = [n for n, (key, _) in header.places.items() if key in numeric]
+    """Return a function that gives the number parser of a column (from 1; 0 for all together).
+
+    The decimal mark is inferred from the column's cells. The unnamed columns of a matrix share one
+    parser. The rows that are ``left_out`` count only if ``records`` don't show the mark, and if
+    they don't contradict each other.
+    """
+    separator, numeric = (
+        header.sheet.separator,
+        {column.key: column for column in columns if column.numeric},
+    )
+    numeric_indexes = [n for n, (key, _) in header.places.items() if key in numeric]
 
     def inferred_from(rows: list[Record], indexes: list[int]) -> Numbers:
-        cells = (it.row[n] for it in rows for n in indexes if n < len(it.row))
+        cells = (record.row[n] for record in rows for n in indexes if n < len(record.row))
         return Numbers(_texts(cells), options.decimal, separator)
 
     def inferred(indexes: list[int]) -> Numbers:
-        own = inferred_from(records, indexes)
-        if own.mark or not left_out:
-            return own
+        selected = inferred_from(records, indexes)
+        if selected.mark or not left_out:
+            return selected
         of_all = inferred_from([*records, *left_out], indexes)
-        return own if of_all.contrary else of_all
+        return selected if of_all.contrary else of_all
 
     @cache
     def of(column: int) -> Numbers:
-        if column and not any(it.names for it in numeric.values()):
+        if column and not any(field.names for field in numeric.values()):
             return of(0)
-        own = inferred([column - 1] if column else others)
-        if own.mark or not own.ambiguous:
-            return own
-        if separator == "," and "." in own.ambiguous:
-            options.summary.note(f'default: the point in "{own.ambiguous}" is a decimal mark')
-        elif not options.is_strict and (usual := inferred(others)).mark == own.likely_mark:
-            text = f'"{own.ambiguous}" is read with the decimal mark of the other numbers; '
+        parser = inferred([column - 1] if column else numeric_indexes)
+        if parser.mark or not parser.ambiguous:
+            return parser
+        if separator == "," and "." in parser.ambiguous:
+            options.summary.note(f'default: the point in "{parser.ambiguous}" is a decimal mark')
+        elif (
+            not options.is_strict
+            and (usual := inferred(numeric_indexes)).mark == parser.likely_mark
+        ):
+            text = f'"{parser.ambiguous}" is read with the decimal mark of the other numbers; '
             options.summary.warn(f'{text}confirm it with decimal = "{usual.mark}"')
             return usual
-        return own
+        return parser
 
     return of
 
 
 def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]:
-    """Return a function that gives the date parser inferred from the columns in use. Under schema
-    1, the unused columns decide the order of day and month if it is still ambiguous."""
+    """Return a function that gives the date parser inferred from the columns in use. In a scenario
+    with ``schema = 1``, the other columns decide the order of day and month if it is still open."""
 
     @cache
     def dates() -> Dates:
         cells = (cell.value for record in records for cell in record.cells.values())
-        own = Dates(_texts(cells), options.dates, options.codes)
-        if own.order or options.is_strict:
-            return own
+        parser = Dates(_texts(cells), options.dates, options.codes)
+        if parser.order or options.is_strict:
+            return parser
         return Dates(_texts(cell for record in records for cell in record.row), None, options.codes)
 
     return dates
@@ -380,8 +412,11 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 def _six_digit_orders(
     records: list[Record], left_out: list[Record], names: list[str], options: Reading
 ) -> Callable[[int], str]:
-    """Return a function that gives the order of a column's dates of six digits, if the run's first
-    day leaves only one. Each column has its own, since SWIFT's dates may stand beside others."""
+    """Return a function that gives the order of day, month and year in a column's dates such as
+    270104, if only one order puts them near the run's first day.
+
+    Each column has its own order, since dates from SWIFT messages may stand beside others.
+    """
 
     def texts_of(rows: list[Record], column: int) -> list[str]:
         cells = (cell for record in rows for cell in record.cells.values())
@@ -411,7 +446,8 @@ def _is_units(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> boo
     """Whether a row contains only unit words in the numeric columns."""
     units = {column.key: column.units for column in columns if column.numeric}
     below = [
-        bool(named := words(row.cells[number]).split()) and all(it in units[key] for it in named)
+        bool(named := words(row.cells[number]).split())
+        and all(word in units[key] for word in named)
         for number, (key, _) in places.items()
         if key in units and number < len(row.cells) and row.cells[number] != ""
     ]

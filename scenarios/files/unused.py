@@ -1,8 +1,9 @@
 """Checks that the unread columns of a data file can't change the meaning of its rows.
 
-Such a column is harmless by its header, or the options say what it means. Any other is a question
-under schema 2, and a warning under schema 1. A column whose values contradict the default asset or
-unit is a question under both.
+An unread column "Status", for example, may say that some payments were cancelled. A column is
+*accounted for* if its header is harmless, such as "Notes", or the file's options say what it means.
+Any other gets a warning in a scenario with ``schema = 1``; later schemas refuse the file with a
+question. A column that contradicts the default asset or unit is a question under every schema.
 """
 
 from __future__ import annotations
@@ -40,8 +41,8 @@ def account_for(
     The reader has ``used`` some of them in its own way. The pattern ``harmless`` adds headers to
     ``HARMLESS``. Return the indexes of the harmless columns. Raises ``OptionNeeded``.
     """
-    chosen = {header_key(it) for it in (*used, *options.where)}
-    unread = {n: it for n, it in found.unread.items() if header_key(it) not in chosen}
+    chosen = {header_key(header) for header in (*used, *options.where)}
+    unread = {n: header for n, header in found.unread.items() if header_key(header) not in chosen}
     options.summary.ignored += unread.values()
     unused: dict[str, list[str]] = {}
     for index, header in unread.items():
@@ -57,38 +58,46 @@ def account_for(
     headings = [record.section for record in found.records]
     if len(set(headings)) > 1 and SECTION not in (*chosen, *options.ignore):
         unused[SECTION] = headings
-    read = "".join(f"; {quoted(it)} is the {key}" for key, it in found.headers.items())
-    fields = [it for it in columns if it.key not in options.columns]
+    read = "".join(f"; {quoted(header)} is the {key}" for key, header in found.headers.items())
+    fields = [column for column in columns if column.key not in options.columns]
     asked = {name: unused[name] for name in unused if name == SECTION or not options.ignores_rest}
     if asked:
         fields = possible_fields(fields, asked, found.headers, options)
     question(asked, options, fields, read if columns else "")
-    return [n for n, it in unread.items() if it not in unused and not options.ignores(it)]
+    return [
+        n for n, header in unread.items() if header not in unused and not options.ignores(header)
+    ]
 
 
 def question(
     unused: Mapping[str, list[str]], options: Reading, fields: Iterable[Column], remark: str
 ) -> None:
-    """Report unread columns: a warning under schema 1, ``OptionNeeded`` under schema 2, which
-    has the ``remark`` and offers the ``fields`` as choices."""
+    """Report the ``unused`` columns (header -> cells), by a warning under schema 1.
+
+    Later schemas raise ``OptionNeeded``, with the ``remark`` and with the ``fields`` as choices.
+    """
     if unused and options.is_strict:
         text = f"nothing accounts for {listed(map(quoted, unused))}{remark}"
         raise meanings_needed(f"{text}; say what these columns mean", unused, fields)
     if unused:
-        shown = (f"{quoted(it)} ({listed(_values(cells), 3)})" for it, cells in unused.items())
+        shown = (
+            f"{quoted(header)} ({listed(_values(cells), 3)})" for header, cells in unused.items()
+        )
         text = f"these unread columns may change what the rows mean: {listed(shown, 4)}"
         options.summary.warn(f"{text}; account for each column with ignore, where or columns")
 
 
 def _values(cells: Iterable[str]) -> list[str]:
     """The distinct filled cells, the commonest first."""
-    return [it[:60] for it, _ in Counter(filter(None, cells)).most_common()]
+    return [cell[:60] for cell, _ in Counter(filter(None, cells)).most_common()]
 
 
 def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str) -> None:
-    """Raises ``OptionNeeded`` if half the values of an unread column name another currency, asset
-    or unit than applies to all rows. ``keys`` selects which of these to check; ``home`` is the
-    default currency."""
+    """Raises ``OptionNeeded`` if an unread column contradicts the default of all rows.
+
+    It does if at least half its distinct values name another currency, asset or unit. ``keys``
+    selects which of these three to check; ``home`` is the default currency.
+    """
     unit, directory = found.units.get("amount", ""), options.directory
     stated = unit_of(unit, found.codes).currency if is_unit(unit, found.codes) else ()
     usual = {*(stated or next(iter(titles(found.remarks, found.codes).currencies), (home,)))}
@@ -106,12 +115,12 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
         return not is_word and (code or "") not in usual
 
     for index, header in found.unread.items():
-        cells = [] if options.ignores(header) else [it.at(index) for it in found.records]
+        cells = [] if options.ignores(header) else [record.at(index) for record in found.records]
         values = _values(cells)[:_SAMPLED]
-        for key in (it for it in keys if it not in found.headers):
-            like = [it for it in values if names_other(key, it)]
-            if like and 2 * len(like) >= len(values):
-                text = f"{quoted(like[0])} in the column {quoted(header)} may be the {key}"
+        for key in (field for field in keys if field not in found.headers):
+            contrary = [value for value in values if names_other(key, value)]
+            if contrary and 2 * len(contrary) >= len(values):
+                text = f"{quoted(contrary[0])} in the column {quoted(header)} may be the {key}"
                 question = meanings_needed(text, {header: cells}, [Column(key, ())])
                 question.examples = [{"meanings": {header: key}}]
                 raise question

@@ -1,4 +1,8 @@
-"""Chooses among the sheets of a workbook, and reports the hidden sheets and rows that are read."""
+"""Chooses among the sheets of a workbook, and reports the hidden sheets and rows that are read.
+
+Every table in a data file is read through ``read_chosen``. A text file also arrives as a list of
+sheets, one for each separator that may split its lines.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,8 @@ def _with_headers(found: list[Sheet], options: Reading) -> list[Sheet]:
         return found
     width = len(options.header)  # prefer the separator that gives most rows this many cells
     found = sorted(
-        found, key=lambda it: -sum(len(row.cells) == width for row in it.rows if it.separator)
+        found,
+        key=lambda sheet: -sum(len(row.cells) == width for row in sheet.rows if sheet.separator),
     )
     return [with_header(sheet, options.header) for sheet in found]
 

@@ -1,5 +1,9 @@
-"""Reads what the ``holidays`` package knows about a calendar but doesn't show by default: the bank
-holidays that it files under other categories, and which lunar dates are estimates."""
+"""Finds bank holidays and estimated dates in a calendar of the third-party ``holidays`` package.
+
+By default, the package lists only public holidays. It files the days on which only banks close
+under other categories, and often hides that a lunar date is an estimate. ``countries.py`` adds
+these days to a scenario's calendar, or warns of them.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +30,8 @@ _BANKS_CLOSE: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "MO": (("optional",), ""),
 }
 """Country -> the categories with its nationwide bank holidays, and a pattern for their names if
-only some count. Those of Hong Kong and Macau are the general holidays, and the others follow
-QuantLib's calendars."""
+only some count. For Hong Kong and Macau, these are the official "general holidays"; the other
+entries follow QuantLib's calendars."""
 
 _LUNAR: Final = ("buddhist", "hindu", "islamic", "mongolian", "sinhala", "tibetan")
 """The calendars whose future dates await an announcement. The Chinese one is computed exactly."""
@@ -35,15 +39,17 @@ _LUNAR: Final = ("buddhist", "hindu", "islamic", "mongolian", "sinhala", "tibeta
 
 def whole_days(calendar: Any) -> Named:
     """The holidays of a calendar without its half days."""
-    days = (it for it in sorted(calendar) if not all(map(_HALF_DAY.search, calendar.get_list(it))))
+    days = (
+        day for day in sorted(calendar) if not all(map(_HALF_DAY.search, calendar.get_list(day)))
+    )
     return {day: calendar[day] for day in days}
 
 
 def further_bank_holidays(country: Any) -> Named:
     """The working days of a country's calendar on which its banks are known to close."""
     categories, names = _BANKS_CLOSE.get(country.country, ((), ""))
-    found = _further(country, categories, None)
-    return {day: name for day, name in found.items() if re.search(names, name)}
+    candidates = _further(country, categories, None)
+    return {day: name for day, name in candidates.items() if re.search(names, name)}
 
 
 def possible_bank_holidays(country: Any) -> Named:
@@ -66,9 +72,11 @@ def estimates(calendar: Any) -> Named:
 
 def _further(country: Any, categories: Iterable[str], region: str | None) -> Named:
     """The holidays of some categories that fall on working days of a country's calendar."""
-    listed = [it for it in categories if it in country.supported_categories]
+    listed = [category for category in categories if category in country.supported_categories]
     if not listed:
         return {}
     other = type(country)(years=country.years, subdiv=region, categories=listed, language="en_US")
-    closed, found = whole_days(country), whole_days(other).items()
-    return {day: name for day, name in found if day not in closed and not country.is_weekend(day)}
+    closed, candidates = whole_days(country), whole_days(other).items()
+    return {
+        day: name for day, name in candidates if day not in closed and not country.is_weekend(day)
+    }

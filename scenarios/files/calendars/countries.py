@@ -1,7 +1,8 @@
-"""Calendars of countries and markets from the ``holidays`` package: ``country:DE-HE``.
+"""Turns a name such as ``country:DE-HE`` or ``market:NYSE`` in ``genesis.calendar`` into dates.
 
-They are replaced by their dates when a scenario loads, so a stored run doesn't depend on the
-package's version.
+The dates come from the third-party ``holidays`` package. They replace the name when a scenario
+loads, so a stored run doesn't depend on the package's version. The user is warned where the package
+may lack days on which banks close.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""
 
 _SAMPLE_YEARS: Final = range(2023, 2026)
+"""The years in which a market's holidays are compared with a country's, to see if they match."""
 _ESTIMATE_ERRORS: Final = range(-2, 3)
 """The days by which an estimated holiday may move, and so fall into a run."""
 
@@ -52,11 +54,12 @@ def named_holidays(
         return []  # validation reports calendar.start
     is_country = name.startswith("country:")
     years = range(first_year - 1, first_year + YEARS_AHEAD + 1)
-    with warnings.catch_warnings(action="ignore"):  # warn_of_missing_years says it of any calendar
+    # The package's own warnings are silenced; warn_of_missing_years reports gaps in any calendar.
+    with warnings.catch_warnings(action="ignore"):
         calendar = _calendar(name, years)
         further = further_bank_holidays(calendar) if is_country else {}
         possible = possible_bank_holidays(calendar) if is_country else {}
-        estimated = [it for it in estimates(calendar).items() if it[0].year >= first_year]
+        estimated = [entry for entry in estimates(calendar).items() if entry[0].year >= first_year]
     days = sorted(whole_days(calendar) | (further if meanings.bank_holidays else {}))
     if not any(day.year == first_year for day in days):
         known = f"{calendar.start_year} to {calendar.end_year}"
@@ -106,8 +109,10 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
         name = f"country:{national.country}-{region}"
         with warnings.catch_warnings(action="ignore"):  # the missing years are reported already
             days = sorted(_calendar(name, years).items())
-        if own := [it for it in days if it[0] not in closed and not national.is_weekend(it[0])]:
-            further[name] = own
+        if extra := [
+            entry for entry in days if entry[0] not in closed and not national.is_weekend(entry[0])
+        ]:
+            further[name] = extra
     if not further:
         return
     (day, title), _ = Counter(chain(*further.values())).most_common(1)[0]
@@ -123,10 +128,15 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
 
 
 def _markets_of(national: Any) -> list[str]:
-    """The markets that the package derives from a country. It doesn't link all of them, so without
-    any, those that are closed on all the country's holidays in a sample of years."""
+    """The names of a country's markets.
+
+    The package doesn't link every market to its country. If it links none to this one, the result
+    is the markets that close on all the country's holidays in ``_SAMPLE_YEARS``.
+    """
     markets = _all_markets()
-    parents = {name: getattr(it, "parent_entity", None) or () for name, it in markets.items()}
+    parents = {
+        name: getattr(market, "parent_entity", None) or () for name, market in markets.items()
+    }
     if derived := [name for name, parent in parents.items() if isinstance(national, parent)]:
         return derived
     days = [day for day in type(national)(years=_SAMPLE_YEARS) if not national.is_weekend(day)]
@@ -157,7 +167,7 @@ def _calendar(name: str, years: range) -> Any:
         raise FileError(f"unknown {kind} {quoted(code)}{hint}; expected {example}")
     build = getattr(holidays, names[code.upper()])
     plain = build()
-    regions = {it.upper(): it for it in (*plain.subdivisions, *plain.subdivisions_aliases)}
+    regions = {name.upper(): name for name in (*plain.subdivisions, *plain.subdivisions_aliases)}
     if region and region.upper() not in regions:
         there = ", ".join(plain.subdivisions) or "none"
         raise FileError(f"{code} has no region {quoted(region)}; it has {there}")

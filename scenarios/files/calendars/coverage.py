@@ -14,13 +14,13 @@ from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import listed
 
 _LAST_DECREED_YEAR: Final = 2027
-"""Holidays that end by this year were abolished, renamed or decreed for single years. Nothing of
-that kind is known further ahead, so a later end is the end of a table."""
+"""A holiday that ends by this year was abolished, renamed or decreed for single years. No such
+decision is known further ahead, so a later end means that the package's table ran out."""
 _FIRST_TABLE_YEAR: Final = 2001
 _LAST_TABLE_YEAR: Final = 2035
 """The first and last year of the package's tables of Hindu holidays."""
 _EVIDENCE_YEARS: Final = 5
-"""A holiday has ended if it occurs in this many years in a row, and then in as many it doesn't."""
+"""A holiday's table has ended if it occurs in this many years in a row, and then in as many not."""
 
 
 def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> None:
@@ -43,6 +43,7 @@ def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> 
         summary.caution(f"the calendar covers {span} only in part: {'; '.join(ends)}; {remedy}")
 
     late = [name for name, known in tables.items() if known[0] == _FIRST_TABLE_YEAR]
+    # ``years`` begins one year before the run.
     first_run_year = years[1]
     if late and first_run_year < _FIRST_TABLE_YEAR:
         span = _span(first_run_year, _FIRST_TABLE_YEAR - 1)

@@ -1,6 +1,8 @@
-"""Holidays from a table with a column of dates, or a bare list of dates.
+"""Reads a market's holidays from a table with a column of dates, or from a bare list of dates.
 
-A single column of the holidays' names needs no option, whatever its header.
+A scenario names the file in ``genesis.calendar``. The option ``where`` can select a region. Other
+columns must be explained by options, because they may limit which rows apply; only a single column
+of the holidays' names needs none, whatever its header.
 """
 
 from __future__ import annotations
@@ -60,32 +62,32 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
             raise
         header = bare
     chosen = _chosen_regions(header, options)
-    others = {name: it for name, it in options.where.items() if name not in chosen}
-    found = table.read(header, _COLUMNS, replace(options, where=others))
-    records, summary = list(found.records), options.summary
+    others = {name: wanted for name, wanted in options.where.items() if name not in chosen}
+    parsed = table.read(header, _COLUMNS, replace(options, where=others))
+    records, summary = list(parsed.records), options.summary
     for name, index in chosen.items():
         wanted = options.where[name]
-        regions.check_choice(name, [it.at(index) for it in records], wanted, options)
-        regions.question_general(name, list(_dated(found, records, index)), options)
-        records = [it for it in records if regions.applies(it.at(index), wanted)]
+        regions.check_choice(name, [record.at(index) for record in records], wanted, options)
+        regions.question_general(name, list(_dated(parsed, records, index)), options)
+        records = [record for record in records if regions.applies(record.at(index), wanted)]
     if not records:
         raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
     summary.rows = len(records)
     summary.hidden_lines &= {record.line for record in records}
-    found = replace(found, records=tuple(records))
+    parsed = replace(parsed, records=tuple(records))
     harmless = [_NAMES]
-    naming = [header for index, header in found.unread.items() if _names_holidays(found, index)]
+    naming = [header for index, header in parsed.unread.items() if _names_holidays(parsed, index)]
     if len(naming) == 1:  # A second such column may name regions.
         harmless.append(re.escape(words(naming[0])))
-    for index in account_for(found, _COLUMNS, options, harmless="|".join(harmless)):
-        _doubt_flag(found, index, options)
+    for index in account_for(parsed, _COLUMNS, options, harmless="|".join(harmless)):
+        _doubt_flag(parsed, index, options)
 
     def days_of(record: Record) -> Days:
         if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
             text = "the date is missing; if this is a heading, select its rows with where = "
             raise FileError(text + inline({SECTION: record.at(0)}), record.line)
-        first = found.date(record.required("date"))
-        last = found.date(record.cells["until"]) if "until" in record.cells else first
+        first = parsed.date(record.required("date"))
+        last = parsed.date(record.cells["until"]) if "until" in record.cells else first
         if options.ends == "exclusive" and "until" in record.cells:
             if last <= first:
                 text = 'with ends = "exclusive", a holiday must end after its first day'
@@ -95,7 +97,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
             last -= datetime.timedelta(1)
         return list(span(first, last, record.line))
 
-    entries = converted(found, days_of, options, records)[0]
+    entries = converted(parsed, days_of, options, records)[0]
     # Most holidays last one day, so a calendar without any probably names the day after each.
     if options.ends is None and all(len(entry) > 1 for entry in entries):
         cause = "no holiday ends on its first day, and each end date is taken to be closed too"
@@ -121,17 +123,19 @@ def _names_holidays(found: Table, index: int) -> bool:
         if not any(map(str.isalpha, cell)) or regions.is_code(cell) or regions.is_all(cell):
             return False
     in_year = [(cell.casefold(), day.year) for cell, day in rows]
+    # A yes/no column has at most two values, which repeat within a year.
     is_flag = len(set(cells)) <= 2 and len(set(in_year)) < len(rows)
     if is_flag or all(map(weekdays_named, cells)):
         return False
+    # At least three quarters of the runs of equal cells must be the only such run in their year.
     return 4 * len(set(in_year)) >= 3 * len(list(groupby(in_year)))
 
 
 def _doubt_flag(found: Table, index: int, options: Reading) -> None:
     """Warn of an unread column with two values, unless they only repeat a part of the date."""
     rows, header = list(_dated(found, list(found.records), index)), found.unread[index]
-    values = sorted({it.casefold() for it, _ in rows})
-    repeats_date = all(it.title() in f"{day:%Y %B %b %A %a}".split() for it, day in rows)
+    values = sorted({cell.casefold() for cell, _ in rows})
+    repeats_date = all(cell.title() in f"{day:%Y %B %b %A %a}".split() for cell, day in rows)
     if len(values) == 2 < len(rows) and not repeats_date:
         if WEEKDAY_HEADER.fullmatch(header) and all(map(weekdays_named, values)):
             return  # these are compared with their dates instead
@@ -141,7 +145,8 @@ def _doubt_flag(found: Table, index: int, options: Reading) -> None:
 
 
 def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
-    """Yield the first line and a description of the first two weeks without a business day."""
+    """Yield (line, description) for the first two weeks without a business day, if there are
+    any."""
     lines = {day.toordinal(): line for day, line in days}
     for day, line in sorted(days):
         weekdays = (n for n in range(14) if (day.weekday() + n) % 7 not in options.weekend)
@@ -173,16 +178,16 @@ def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
     """Detect a headerless list with one date per row below any titles. Raises ``FileError``."""
     for sheet in sheets:
         dates = [[n for n, cell in enumerate(row.cells) if _is_date(cell)] for row in sheet.rows]
-        first = next((index for index, found in enumerate(dates) if found), None)
+        first = next((index for index, indexes in enumerate(dates) if indexes), None)
         above = (str(cell) for row in sheet.rows[:first] for cell in row.cells)
         if first is None or any(re.search(r"(?<!\d)\d\d?(?!\d)", text) for text in above):
             continue  # a line with a day number is an unreadable date, not a title
-        for row, found in zip(sheet.rows, dates, strict=True):
-            if len(found) > 1 and first and has_remedy:
+        for row, date_indexes in zip(sheet.rows, dates, strict=True):
+            if len(date_indexes) > 1 and first and has_remedy:
                 return None  # a table whose headers are unknown
-            if len(found) > 1:
+            if len(date_indexes) > 1:
                 text = 'a second date; put one in each row, or add the header "date, end date"'
-                raise FileError(text, row.line, found[1] + 1, Remedy.STATED)
+                raise FileError(text, row.line, date_indexes[1] + 1, Remedy.STATED)
         return Header(sheet, first - 1, {dates[first][0]: ("date", "")})
     return None
 
@@ -197,8 +202,10 @@ def _is_date(cell: Cell) -> bool:
 
 def extent(days: Iterable[datetime.date]) -> str:
     """Describe a calendar by its number of holidays, and its first and last."""
-    found = sorted(set(days))
-    return f"closed days: {len(found):,}" + (f", from {found[0]} to {found[-1]}" if found else "")
+    distinct = sorted(set(days))
+    return f"closed days: {len(distinct):,}" + (
+        f", from {distinct[0]} to {distinct[-1]}" if distinct else ""
+    )
 
 
 def span(

@@ -79,7 +79,7 @@ def from_icalendar(text: str, options: Reading) -> Days:
     summary.rows = len(events)
     summary.note(extent(day for day, _ in days))
     for line, cause in closed_weeks(days, options):
-        event = next(it for it, _, start in events if start == line)
+        event = next(candidate for candidate, _, start in events if start == line)
         if not _mentions(event, options.closed):
             question = "name the events that are no holidays in open; if the market does close"
             options.warn(cause, question, line, closed=[_title(event)])
@@ -114,11 +114,16 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
         )
     starts = (n for n, line in enumerate(lines, 1) if line.strip().upper() == "BEGIN:VEVENT")
     # Hand-edited files have spaces after BEGIN and END lines.
-    lines = [it.rstrip() if it.upper().startswith(("BEGIN:", "END:")) else it for it in lines]
+    lines = [
+        line.rstrip() if line.upper().startswith(("BEGIN:", "END:")) else line for line in lines
+    ]
     try:
         with warnings.catch_warnings(action="ignore"):
             calendars: Any = Calendar.from_ical("\r\n".join(lines).strip().encode(), multiple=True)
-        walked = [(it, it.walk("VEVENT"), it.walk("VTIMEZONE")) for it in calendars]
+        walked = [
+            (calendar, calendar.walk("VEVENT"), calendar.walk("VTIMEZONE"))
+            for calendar in calendars
+        ]
     except MemoryError:
         raise
     except Exception as error:  # the library raises various types for malformed input
@@ -155,7 +160,7 @@ def _title(event: Any) -> str:
 
 def _identity(event: Any) -> tuple[str, str]:
     """The UID and RECURRENCE-ID, which all revisions of an event share."""
-    changed = "".join(str(it.to_ical()) for it in listed(event, "RECURRENCE-ID"))
+    changed = "".join(str(value.to_ical()) for value in listed(event, "RECURRENCE-ID"))
     return str(event.get("UID", "")), changed
 
 
@@ -169,10 +174,15 @@ _BOOKKEEPING: Final = ("UID", "DTSTAMP", "CREATED", "LAST-MODIFIED", "SEQUENCE")
 _ABSENT: Final = "(none)"
 """The value of a label that an event lacks. An empty value would mean all regions."""
 _FEW: Final = 12
+"""A property with free text counts as a label if it has this few values (``check_properties``)."""
 
 
 class _Reader:
-    """Collects the closed days of a file's events, and the events that leave the market open."""
+    """Collects the closed days of a file's events, and the events that leave the market open.
+
+    An event's *places* are the properties that may name its regions, and its *labels* are those
+    that may state its kind. The option ``where`` can select events by both.
+    """
 
     def __init__(self, options: Reading, events: list[Any]) -> None:
         self._options: Final = options
@@ -182,18 +192,20 @@ class _Reader:
         self._latest: Final[dict[tuple[str, str], int]] = defaultdict(int)
         self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
         self._series: Final[set[str]] = set()
-        has_codes = any(regions.is_code(name) for it in events for name in _categories(it))
+        has_codes = any(regions.is_code(name) for event in events for name in _categories(event))
         self._labels: Final[set[str]] = set()
         self.places: Final = list(map(_places, events))
-        """For each event, the properties that it has and that may select it."""
+        """For each event, its places and labels by the names of the properties."""
         for event, places in zip(events, self.places, strict=True):
             labels = _labels(event, places, has_codes)
             places.update(sorted(labels.items()))
             self._labels.update(labels)
         self._kept: Final[list[dict[str, str]]] = []
-        """For each holiday, the event properties that may select it."""
+        """The places and labels of each event that closes the market."""
         self._unselected: Final[list[dict[str, str]]] = []
+        """The places and labels of each holiday that ``where`` leaves out."""
         self.closing: Final[dict[str, None]] = {}
+        """The titles of the events that close the market, as an ordered set."""
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
         """The titles of the events on which the market stays open, grouped by the reason."""
         self.midnights: Final[dict[int, str]] = {}
@@ -205,26 +217,30 @@ class _Reader:
             if "RRULE" in event:
                 self._series.add(key[0])
             if key[1] and not any(name == "RECURRENCE-ID" for name, _ in event.errors):
-                self._replaced[key[0]] += [it.dt for it in listed(event, "RECURRENCE-ID")]
+                self._replaced[key[0]] += [value.dt for value in listed(event, "RECURRENCE-ID")]
 
     def days(self) -> Days:
         """All closed days. If there are one-off events, recurrences are limited to their years, so
         that a year whose movable holidays are missing does not appear covered."""
         years = {day.year for day, _ in self._single}
-        return self._single + [it for it in self._recurring if not years or it[0].year in years]
+        return self._single + [
+            entry for entry in self._recurring if not years or entry[0].year in years
+        ]
 
     def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
         """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
         forced = _mentions(event, self._options.closed)
         if "CATEGORIES" in self._labels:
             places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
-        chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
+        chosen = (
+            (self._cell(places, key.upper()), wanted) for key, wanted in self._options.where.items()
+        )
         is_selected = forced or all(starmap(regions.applies, chosen))
         for name, problem in event.errors:
             if name in _TIMES and is_selected:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
         uid, changed = key = _identity(event)
-        if any("RANGE" in it.params for it in listed(event, "RECURRENCE-ID")):
+        if any("RANGE" in value.params for value in listed(event, "RECURRENCE-ID")):
             raise WithRemedy("changes all later occurrences: end the rule, and start another")
         if uid and _revision(event) < self._latest[key]:
             why = "dates that were revised"
@@ -240,8 +256,10 @@ class _Reader:
             return
         recurs = "RRULE" in event
         replaced = self._replaced[uid] if not changed and (recurs or "RDATE" in event) else ()
-        found = self._recurring if recurs or (changed and uid in self._series) else self._single
-        before = len(found)
+        closed_days = (
+            self._recurring if recurs or (changed and uid in self._series) else self._single
+        )
+        before = len(closed_days)
         timing = Timing(event, zones)
         for start, end, has_two_dates in timing.periods(replaced):
             days = _covered(start, end, line, partly=forced)
@@ -252,7 +270,7 @@ class _Reader:
                 self.closing[_title(event)] = None
             else:
                 self.left_open["part days"][_title(event)] = None
-            found += days
+            closed_days += days
             self._count += len(days) or 1
             if self._count > MAX_DAYS:
                 raise FileError(
@@ -260,7 +278,7 @@ class _Reader:
                     line,
                     remedy=Remedy.STATED,
                 )
-        if len(found) == before:
+        if len(closed_days) == before:
             return
         for readings in timing.disputed_rules():
             self._options.summary.warn(f"line {line}: the event {quoted(_title(event))} {readings}")
@@ -275,11 +293,12 @@ class _Reader:
         for name in dict.fromkeys([*chosen, *self._properties()]):
             cells = [self._cell(places, name) for places in self._kept]
             is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
-            most = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
+            # Text that differs for most holidays only describes them, and so can't be a kind.
+            max_values = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
             if name in chosen:
                 cells += [self._cell(places, name) for places in self._unselected]
                 regions.check_choice(name, cells, chosen[name], options)
-            elif 1 < len(set(cells)) <= most:
+            elif 1 < len(set(cells)) <= max_values:
                 unused[name] = cells
         remark = '; these may name regions or kinds of event; "only A|B" closes the market for '
         remark += "those values, and for the holidays of all regions"
@@ -289,13 +308,13 @@ class _Reader:
     def _properties(self) -> list[str]:
         """The holidays' properties that aren't ignored. If there are too many to ask about, a
         warning names the rarest instead."""
-        uses = Counter(name for it in self._kept for name in it)
-        names = [it for it in uses if not self._options.ignores(it)]
-        least = max(sorted(uses[it] for it in names)[:-MAX_PROPERTIES], default=0)
-        if rare := [it for it in names if uses[it] <= least]:
+        uses = Counter(name for places in self._kept for name in places)
+        names = [name for name in uses if not self._options.ignores(name)]
+        cutoff = max(sorted(uses[name] for name in names)[:-MAX_PROPERTIES], default=0)
+        if rare := [name for name in names if uses[name] <= cutoff]:
             text = "there are too many properties to ask what each means; these were not checked"
             self._options.summary.warn(f"{text}: {first_few(rare)}")
-        return [it for it in names if uses[it] > least]
+        return [name for name in names if uses[name] > cutoff]
 
     def _cell(self, places: dict[str, str], name: str) -> str:
         """The value of a property among those of one event, which may lack it."""
@@ -325,7 +344,7 @@ def _places(event: Any) -> dict[str, str]:
         is_own = name.startswith("X-") and not name.startswith(("X-APPLE", "X-MICROSOFT"))
         if name == "LOCATION" or (is_own and regions.names_regions(name, ())):
             places[name] = ",".join(map(str, listed(event, name))).strip()
-    places["CATEGORIES"] = ",".join(it for it in _categories(event) if regions.is_code(it))
+    places["CATEGORIES"] = ",".join(name for name in _categories(event) if regions.is_code(name))
     return places
 
 
@@ -334,13 +353,15 @@ def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str
     categories, the remaining categories have a name of their own."""
     others = {*event} - {*_TIMES, *_BOOKKEEPING, *places}
     labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
-    kinds = ",".join(it for it in _categories(event) if not regions.is_code(it))
+    kinds = ",".join(name for name in _categories(event) if not regions.is_code(name))
     labels["OTHER CATEGORIES" if has_codes else "CATEGORIES"] = kinds
-    return {name: it for name, it in labels.items() if it}
+    return {name: value for name, value in labels.items() if value}
 
 
 def _categories(event: Any) -> list[str]:
-    return [str(name) for it in listed(event, "CATEGORIES") for name in getattr(it, "cats", ())]
+    return [
+        str(name) for value in listed(event, "CATEGORIES") for name in getattr(value, "cats", ())
+    ]
 
 
 def _unclear(event: Any, problem: str, phrase: str, line: int) -> OptionNeeded:
@@ -372,6 +393,7 @@ def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days
     opens, closes = BUSINESS_HOURS
     first, last = start.date(), (end - timedelta(seconds=1)).date()
     if not partly:
+        # Drop the first and the last day if the period misses some of their business hours.
         first += timedelta(start.time() > opens)
         last = end.date() - timedelta(end.time() < closes)
     return list(span(first, last, line)) if first <= last else []

@@ -1,7 +1,8 @@
-"""The times of an iCalendar event (RFC 5545): its time zone, length and recurrences.
+"""Works out when an iCalendar event (RFC 5545) occurs, from its time zone, length and repeat rules.
 
-Times are naive datetimes in the market's zone. Some programs write whole days from midnight UTC,
-and those keep their dates in every zone. Invalid values raise ``ValueError``.
+``icalendar.py`` turns the occurrences into holidays. Times are naive datetimes in the market's
+zone. Some programs write a whole day as starting at midnight UTC; such an event keeps its date in
+every zone. Invalid values raise ``ValueError``.
 """
 
 from __future__ import annotations
@@ -60,8 +61,8 @@ def _is_utc_midnight(value: object) -> bool:
 
 def listed(event: Any, name: str) -> list[Any]:
     """The values of a property that may occur several times."""
-    found = event.get(name, [])
-    return found if isinstance(found, list) else [found]
+    values = event.get(name, [])
+    return values if isinstance(values, list) else [values]
 
 
 class Timing:
@@ -78,6 +79,7 @@ class Timing:
         self._event: Final = event
         start = event["DTSTART"].dt
         self._own: Final[tzinfo | None] = getattr(start, "tzinfo", None)
+        """The zone in which the event's start is written; None if it has none."""
         self._market: Final[tzinfo | None] = zones.chosen or self._zone(start, zones)
         self._first: Final = self._in(self._own, start)
         self._length = timedelta()
@@ -92,6 +94,7 @@ class Timing:
             raise ValueError("ends before it starts")
         starts_a_day = self._first.time() == time() and (not self._own or _is_utc_midnight(start))
         rest = self._length % _DAY
+        # Some events end at 23:59 instead of midnight.
         self._has_whole_days: Final = starts_a_day and (not rest or rest >= _LAST_MINUTE)
 
     def _zone(self, start: date, zones: Zones) -> tzinfo | None:
@@ -129,7 +132,7 @@ class Timing:
         """Yield each occurrence, except EXDATEs and ``replaced`` ones."""
         excepted = [*replaced, *self._dates("EXDATE")]
         # A date without a time names the occurrence on that day in the market's zone.
-        skipped = {self._local(it).date() for it in excepted}
+        skipped = {self._local(day).date() for day in excepted}
         for written, length in self._starts():
             start = self._local(written)
             if start.date() in skipped:
@@ -171,10 +174,10 @@ class Timing:
                 )
 
     def _differ(self, rule: Any, other: Any) -> bool:
-        """Whether two rules give different dates. A rule that matches no day is no reading."""
+        """Whether two rules give different dates; False if either is invalid or matches no day."""
         with suppress(ValueError):
             pairs = zip_longest(self._repeated(rule), self._repeated(other))
-            return any(own != theirs for own, theirs in pairs)
+            return any(ours != theirs for ours, theirs in pairs)
         return False
 
     def _dates(self, name: str) -> list[Any]:
@@ -202,11 +205,12 @@ class Timing:
         last = datetime(max(LAST_YEAR, self._first.year), 12, 31, 23, 59, 59)  # noqa: DTZ001
         if parts.pop("UNTIL", None):
             last = min(last, self._until(listed(rule, "UNTIL")[0]))
-        # dateutil intersects the weekdays that have a number with those that have none.
+        # dateutil intersects the weekdays that have a number (1MO) with those that have none (FR),
+        # so each kind gets a rule of its own.
         named = parts.pop("BYDAY", "").split(",")
-        days = {",".join(it for it in named if it.isalpha() == kind) for kind in (True, False)} - {
-            ""
-        }
+        plain = ",".join(day for day in named if day.isalpha())
+        numbered = ",".join(day for day in named if not day.isalpha())
+        days = {plain, numbered} - {""}
         supported = parts.keys() <= _PARTS.get(parts.get("FREQ", ""), set())
         supported &= len(days) < 2 or "BYSETPOS" not in parts
         if (
@@ -217,11 +221,11 @@ class Timing:
             raise WithRemedy(f"{shown}, which isn't supported: {_EACH}")
         text = ";".join(f"{name}={value}" for name, value in parts.items())
         matching = rruleset()
-        for each in [f"{text};BYDAY={it}" for it in days] or [text]:
-            matching.rrule(rrulestr(each, dtstart=self._first))
+        for rule_text in [f"{text};BYDAY={group}" for group in days] or [text]:
+            matching.rrule(rrulestr(rule_text, dtstart=self._first))
         if next(iter(matching), None) is None:
             raise ValueError(f"{shown}, which matches no day")
-        later = (it for it in takewhile(last.__ge__, matching) if it != self._first)
+        later = (start for start in takewhile(last.__ge__, matching) if start != self._first)
         return islice(later, count and count - 1)
 
     def _until(self, until: date) -> datetime:
@@ -230,9 +234,11 @@ class Timing:
             return datetime.combine(until, time.max)
         last = self._in(self._own, until)
         day_after = last.date() + timedelta(1)
+        # Midnight in a zone east of UTC (up to UTC+14) is 10:00 UTC or later on the day before.
+        # Without a zone, such an end may or may not include the next day's occurrence.
         unknown = until.tzinfo and not (self._own or self._market) and time(10) <= last.time()
         on_eve = (day_after.month, day_after.day) == (self._first.month, self._first.day)
-        if unknown and on_eve and last.time() < time(23, 59):  # midnight somewhere east of UTC
+        if unknown and on_eve and last.time() < time(23, 59):
             raise WithRemedy(
                 "repeats until a time of day, whose date depends on the time zone: "
                 'write UNTIL as a date, or add an option like timezone = "Asia/Karachi"'

@@ -44,7 +44,7 @@ def names_regions(header: str, cells: Collection[str]) -> bool:
     if _HEADER.search(words(header)) or any(_CODE.search(cell) for cell in cells):
         return True
     lists = [_items(cell) for cell in set(cells) if re.search(r"[|;]|[A-Z]{2}, ?[A-Z]{2}\b", cell)]
-    items = [item for each in (*lists, {*cells}) for item in each]
+    items = [item for group in (*lists, {*cells}) for item in group]
     return len(set(items)) < len(items)
 
 
@@ -59,12 +59,14 @@ def is_code(text: str) -> bool:
 
 
 def _items(cell: str) -> list[str]:
+    """Splits a cell into the distinct regions that it lists."""
     spaces = "| " if re.fullmatch(r"[A-Z-]{2,6}( [A-Z-]{2,6})+", cell) else ""
     parts = (part.strip(" []()'\"") for part in re.split(f"[|;,/]{spaces}", cell))
     return list(dict.fromkeys(filter(None, parts)))
 
 
 def _lists(cell: str, region: str) -> bool:
+    """Whether a cell lists ``region``."""
     items = [cell, *_items(cell), *_items(re.sub(" and | & ", ",", cell))]
     return folded(region) in map(folded, items)
 
@@ -76,7 +78,8 @@ def applies(cell: str, wanted: str) -> bool:
     if _EVERYWHERE.fullmatch(words(wanted)):
         return is_general and not excepted
     return any(
-        (is_general or _lists(included, region)) and not any(_lists(it, region) for it in excepted)
+        (is_general or _lists(included, region))
+        and not any(_lists(part, region) for part in excepted)
         for region in wanted.split("|")
     )
 
@@ -85,7 +88,7 @@ def regions_in(cells: Iterable[str]) -> list[str]:
     """The regions that the cells name, each once."""
     parts = (part for cell in dict.fromkeys(cells) for part in _EXCEPT.split(cell))
     items = (item for part in parts for item in _items(part))
-    return list(dict.fromkeys(it for it in items if not _EVERYWHERE.fullmatch(words(it))))
+    return list(dict.fromkeys(item for item in items if not _EVERYWHERE.fullmatch(words(item))))
 
 
 def check_choice(header: str, cells: Collection[str], wanted: str, options: Reading) -> None:
@@ -105,7 +108,11 @@ def question_general(header: str, rows: list[tuple[str, date]], options: Reading
     Christmas: such a label probably means the whole country."""
     wanted = options.where[header]
     feasts = [(cell, day) for cell, day in rows if (day.month, day.day) in ((1, 1), (12, 25))]
-    if feasts and not options.ignores(header) and not any(applies(it, wanted) for it, _ in feasts):
+    if (
+        feasts
+        and not options.ignores(header)
+        and not any(applies(cell, wanted) for cell, _ in feasts)
+    ):
         cause = (
             f'the holidays with {header} = "{feasts[0][0]}" are left out, such as {feasts[0][1]}'
         )

@@ -17,12 +17,15 @@ from scenarios.tables.meanings import Meanings
 
 
 def weekly_closures(is_weekend: Callable[[date], bool], first: int, last: int) -> ClosedDays:
-    """The days from the year ``first`` to the year ``last`` that are on a calendar's weekend."""
+    """The weekend days of a calendar from the year ``first`` to ``last``: the weekdays that are
+    always closed, and the dates of those that are closed only in a part of that time."""
     ordinals = range(date(first, 1, 1).toordinal(), date(last, 12, 31).toordinal() + 1)
     days = {day: is_weekend(day) for day in map(date.fromordinal, ordinals)}
     worked = {day.weekday() for day, is_closed in days.items() if not is_closed}
     dated = (day for day, is_closed in days.items() if is_closed and day.weekday() in worked)
-    return ClosedDays(frozenset(dated), tuple(it for it in range(7) if it not in worked))
+    return ClosedDays(
+        frozenset(dated), tuple(weekday for weekday in range(7) if weekday not in worked)
+    )
 
 
 class Weekends:
@@ -36,8 +39,10 @@ class Weekends:
     def add(
         self, closures: ClosedDays, summary: FileSummary, or_market: Callable[[], str] = lambda: ""
     ) -> None:
-        """Take the ``weekly_closures`` of one calendar, and describe them in its summary.
-        ``or_market`` gives the end of a remedy that names the markets of its country."""
+        """Record the ``weekly_closures`` of one calendar, and describe them in its summary.
+
+        ``or_market`` returns a clause for a warning, such as ", or name a market (market:NYSE)".
+        """
         if "weekend" in self._genesis:
             return
         self._found.append(closures)
@@ -54,16 +59,21 @@ class Weekends:
             summary.note(text)
 
     def apply(self) -> str:
-        """Extend the genesis, whose calendar is a list of dates by now. Return a warning if the
-        calendars disagree; otherwise an empty string."""
+        """Write the weekend and the further closed dates into the genesis, whose calendar must be a
+        list of dates. Return a warning if the calendars disagree; otherwise an empty string."""
         if not self._follows_calendar or not self._found:
             return ""
-        weekend = tuple(sorted({day for it in self._found for day in it.weekend}))
-        dated = {day for it in self._found for day in it.holidays if day.weekday() not in weekend}
+        weekend = tuple(sorted({day for closures in self._found for day in closures.weekend}))
+        dated = {
+            day
+            for closures in self._found
+            for day in closures.holidays
+            if day.weekday() not in weekend
+        }
         self._genesis["calendar"] += sorted(dated)
         if weekend != USUAL_WEEKEND:
-            self._genesis["weekend"] = [WEEKDAYS[it] for it in weekend]
-        if all(it.weekend == weekend for it in self._found):
+            self._genesis["weekend"] = [WEEKDAYS[day] for day in weekend]
+        if all(closures.weekend == weekend for closures in self._found):
             return ""
         return (
             "genesis.calendar: the calendars have different weekends, so the market closes on "

@@ -1,4 +1,7 @@
-"""Guesses the legacy code page of a text that is not Unicode."""
+"""Guesses the legacy code page, such as cp1252, of a data file that is not Unicode.
+
+A wrong guess would misspell names, so the user gets a warning with the other possible spellings.
+"""
 
 from __future__ import annotations
 
@@ -7,16 +10,18 @@ from collections.abc import Callable
 from typing import Final
 
 _MAX_OFFERS: Final = 3
+"""The maximum number of other spellings that the warning offers."""
 
 
 def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
-    """Warn of the first word that another of the code ``pages`` spells differently."""
+    """Warn of the first word that the guess, ``pages[0]``, and another code page decode
+    differently."""
     text = data.decode(pages[0])
-    for rival in (it for it in pages if data.decode(it, "replace") != text):
+    for rival in (page for page in pages if data.decode(page, "replace") != text):
         for word in re.finditer(rb"[^\s,;]+", data):
-            own, other = (word[0].decode(it, "replace") for it in (pages[0], rival))
-            if own != other and "\ufffd" not in other:
-                cause = f'the encoding is guessed as {pages[0]}, which gives "{own[:40]}"'
+            guessed, other = (word[0].decode(page, "replace") for page in (pages[0], rival))
+            if guessed != other and "\ufffd" not in other:
+                cause = f'the encoding is guessed as {pages[0]}, which gives "{guessed[:40]}"'
                 question = f"{_other_spellings(word[0], pages)}; if the guess is right"
                 warn(cause, question, data.count(b"\n", 0, word.start()) + 1, encoding=pages[0])
                 return
@@ -46,15 +51,18 @@ def guessed_pages(data: bytes) -> list[str]:
     """
     from charset_normalizer import from_bytes
 
-    lengths = [len(found[0]) for found in _FOREIGN.finditer(data)]
+    lengths = [len(run[0]) for run in _FOREIGN.finditer(data)]
+    # At least three quarters of the runs of non-ASCII bytes are single bytes.
     if 4 * lengths.count(1) >= 3 * len(lengths):
         # Mac Roman has its small accented letters below 0xA0, where the others have punctuation.
-        low, high = (len(re.findall(it, data)) for it in (rb"[\x80-\x9f]", rb"[\xc0-\xff]"))
-        pages = [it for it in _LATIN if it != "mac_roman" or low >= high]
+        low, high = (
+            len(re.findall(pattern, data)) for pattern in (rb"[\x80-\x9f]", rb"[\xc0-\xff]")
+        )
+        pages = [page for page in _LATIN if page != "mac_roman" or low >= high]
         latin = from_bytes(data, cp_isolation=pages)
         best = latin.best()
         if best is not None and not best.coherence:  # no language was detected
             best = next((one for one in latin if _LATIN[0] in one.could_be_from_charset), best)
         if best is not None:
-            return sorted(pages, key=lambda it: data.decode(it, "replace") != str(best))
-    return [it.encoding for it in from_bytes(data)]
+            return sorted(pages, key=lambda page: data.decode(page, "replace") != str(best))
+    return [match.encoding for match in from_bytes(data)]

@@ -1,8 +1,9 @@
 """Scans the sheets of a zipped workbook for content that python-calamine misses or crashes on.
 
-The reader allocates every cell between a sheet's first and last value, and aborts the process if it
-can't; one stray cell far from the table is enough. It also returns errors as empty cells, knows no
-number formats, and panics on dates that are far out of range.
+``workbooks.py`` reads cells with that library, and runs this scan first. The library allocates
+every cell between a sheet's first and last value, and aborts the process if it can't; one stray
+cell far from the table is enough. It also returns errors as empty cells, knows no number formats,
+and panics on dates that are far out of range.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from scenarios.errors import WithRemedy
 DEEPEST_HEADER: Final = 60
 """The number of leading rows searched for a header, which a sheet may have beyond its limit."""
 ALONE: Final = "save the table in a file of its own"
+"""The remedy that ends each message about a workbook that is too large."""
 ERROR: Final = "#VALUE!"
 """Stands for an error whose kind is not recorded."""
 UNCALCULATED: Final = "#UNCALCULATED!"
@@ -28,7 +30,8 @@ DIVISION: Final = re.compile(r"[0#?](,+)(?![0#?,])")
 CURRENCY_SIGNS: Final = "$¢-¥\u058f\u060b\u09f3\u0e3f\u17db\u20a0-\u20c0"
 """The signs of currencies, as the content of a character class."""
 _UNKNOWN_DIVISION: Final = "0" + "," * 9
-"""A number format whose divisor equals no scale, so that a stated scale raises a question."""
+"""Stands for a format that divides by an unknown factor. Its divisor equals no real scale (such as
+millions), so the user is asked if the table states one."""
 
 _REFERENCE: Final = re.compile(r"([A-Za-z]+)([0-9]+)")
 _LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]')
@@ -49,7 +52,8 @@ class Limits(NamedTuple):
 
 
 class Marks(msgspec.Struct):
-    """A sheet's size, and its error, formatted and merged cells by row and column (from 1)."""
+    """What the scan found in one sheet: its size, and its special cells by (row, column), from
+    1."""
 
     name: str
     limits: Limits
@@ -83,7 +87,11 @@ class Marks(msgspec.Struct):
 
 
 class Scanner:
-    """Follows the cells of SpreadsheetML, OpenDocument and xlsb parts; sheets must come last."""
+    """Collects the ``Marks`` of each sheet from the *parts* (zipped files) of a workbook.
+
+    It reads xlsx (SpreadsheetML), OpenDocument and xlsb. The sheets must be scanned last, because
+    their cells refer to the styles in other parts.
+    """
 
     def __init__(self, limits: Limits) -> None:
         self.sheets: Final[dict[str, Marks]] = {}
@@ -91,18 +99,23 @@ class Scanner:
         self._elements = self._listed = self._row = self._rows = self._column = 0
         self._marks = Marks("", limits)
         self._codes: Final = dict(_BUILT_IN)
+        """Id of a number format -> its code."""
         self._styles: dict[str, str] = {}
+        """Index of a cell style -> the code of its number format."""
         self._indents: dict[str, int] = {}
         self._cell: dict[str, str] = {}
         self._value: list[str] | None = None
+        """The pieces of the current cell's text; None outside of a value."""
         self._placeholders = {""}
         """The values that mean that a formula was never calculated."""
         self._is_row_hidden = False
-        """For OpenDocument, where one element may stand for a million empty rows."""
+        """Whether the current OpenDocument row is hidden. Only rows with values are recorded, since
+        one element may stand for a million empty rows."""
         self._division = ""
-        """For OpenDocument, whose styles aren't traced to cells: set if any of them divides."""
+        """``_UNKNOWN_DIVISION`` if any OpenDocument style divides; styles aren't traced to
+        cells."""
         self._numbers: list[tuple[int, int]] = []
-        """For OpenDocument: the places of the current number, whose text stands for its format."""
+        """The (row, column) of each repeat of the current OpenDocument cell, if it is a number."""
 
     def scan(self, name: str, file: IO[bytes]) -> None:
         """Scan the part with the sheet ``name``. Raises ``ValueError`` if it is damaged."""
@@ -125,6 +138,8 @@ class Scanner:
         while at < len(data):
             kind, at = _varint(data, at)
             size, at = _varint(data, at)
+            # The first three numbers of a record, counted from 1. ``index`` is a row's or a cell's
+            # position; a merged range has its top row, bottom row and left column.
             index, second, third = (
                 n + 1 for n in struct.unpack("<3I", data[at : at + 12].ljust(12))
             )
@@ -136,9 +151,9 @@ class Scanner:
                     self._marks.hidden_rows.add(index)
             elif 2 <= kind < 12:  # a value
                 self._marks.reach(self._row, index)
-                if kind in (3, 11):
+                if kind in (3, 11):  # an error, as a constant or as a formula's result
                     self._marks.errors[self._row, index] = ERROR
-            elif kind == 176:
+            elif kind == 176:  # a merged range
                 self._marks.merged.setdefault(index, []).append((third, second))
             at += size
 
@@ -148,9 +163,9 @@ class Scanner:
 
     def _start(self, tag: str, attributes: dict[str, str]) -> None:
         self._elements += 1
-        most = max(4 * self._limits.cells, 100_000)
-        if self._elements + int(attributes.get("uniqueCount", 0)) > most:
-            raise WithRemedy(f"the file has more than {most:,} cells and labels; {ALONE}")
+        max_elements = max(4 * self._limits.cells, 100_000)
+        if self._elements + int(attributes.get("uniqueCount", 0)) > max_elements:
+            raise WithRemedy(f"the file has more than {max_elements:,} cells and labels; {ALONE}")
         name = tag.rpartition(":")[2]
         self._listed += name == "sheet" or tag == "table:table"
         if self._listed > self._limits.sheets:
@@ -159,6 +174,7 @@ class Scanner:
             self._start_open_document(name, attributes)
         elif tag == "text:p" and self._numbers:
             self._value = []
+        # In xlsx, <c> is a cell, with its value in <v>, inline text in <is> or formula in <f>.
         elif name == "c":
             self._cell = attributes
             self._row, self._column = _place(attributes.get("r", ""), self._row, self._column + 1)
@@ -217,6 +233,8 @@ class Scanner:
                 self._check_date(float(value), _LITERAL.sub("", code).lower())
 
     def _check_date(self, value: float, code: str) -> None:
+        """If the format ``code`` shows a date or duration, mark the out-of-range value as an error,
+        or raise ``WithRemedy`` if it is huge."""
         is_duration = re.search(r"\[[hms]+\]", code)
         if is_duration or (value < 0 and re.search(r"[dmyhs](?![^\[]*\])", code)):
             if abs(value) >= 10**9:
@@ -266,9 +284,9 @@ class Scanner:
 
 def _place(reference: str, row: int, column: int) -> tuple[int, int]:
     """Parse a cell reference such as B7 into (row, column); the arguments are the defaults."""
-    if found := _REFERENCE.fullmatch(reference):
-        row, column = int(found[2]), 0
-        for letter in found[1][:8].upper():
+    if match := _REFERENCE.fullmatch(reference):
+        row, column = int(match[2]), 0
+        for letter in match[1][:8].upper():
             column = 26 * column + ord(letter) - ord("A") + 1
     return row, column
 

@@ -1,5 +1,9 @@
 """Decodes text files and workbooks into rows of uninterpreted cells.
 
+This is the first step in reading any table that a scenario names. ``sheets`` returns all candidate
+tables, and later steps choose the one with the expected header. The module also defines
+``FileError``, and the ways in which headers and cells are compared.
+
 Third-party readers are imported lazily, because most runs need none.
 """
 
@@ -237,9 +241,12 @@ def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
         delimiter=separator,
         skipinitialspace=separator != "\t",
     )
-    line, count, mark = 1, 0, re.escape(separator)
+    line = 1
+    count = 0
+    mark = re.escape(separator)
     indented = re.compile(rf'(?:^|{mark})"?{_INDENT.pattern}')
-    spaces = re.compile(rf'( *)(?:"[^"]*")*[^{mark}]*{mark}?')  # which the reader drops
+    # The csv module drops the spaces before each cell, so this pattern recovers them.
+    spaces = re.compile(rf'( *)(?:"[^"]*")*[^{mark}]*{mark}?')
     try:
         for cells in reader:
             row = SheetRow(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
@@ -267,6 +274,7 @@ def _indent(cell: object) -> int:
 
 
 def _has_content(row: SheetRow) -> bool:
+    """Whether a row is more than blanks or a ruler such as "-----"."""
     return any(not isinstance(cell, str) or cell.strip("-=_:. ") for cell in row.cells)
 
 
@@ -283,6 +291,7 @@ def trimmed(text: str) -> str:
 def _has_footnote(text: str) -> bool:
     """Whether a number has a raised or circled mark, which NFKC would make a digit or a scale."""
     marks = re.findall(r"(?:(?<=\d)|(?<=\d[ .,]))[^ -~]|[^ -~](?= ?\d)", text)
+    # Unicode categories: No and Nl are other numerals, Lm is a raised letter, and So a symbol.
     kinds = set(map(unicodedata.category, marks))
     is_name = re.search(r"[^\W\d]{4}", text)  # like "Fund № 5"
     return "No" in kinds or bool(kinds & {"Nl", "Lm", "So"} and not is_name)
@@ -331,17 +340,20 @@ def _workbook(data: bytes) -> list[Sheet]:
 
 def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[SheetRow]:
     """The rows of a worksheet. A merged cell repeats in the rows below, but not to its right."""
-    ends: dict[int, tuple[int, Cell]] = {}
+    # Column index -> (last line, value) of each merged cell that reaches down from an earlier row.
+    open_merges: dict[int, tuple[int, Cell]] = {}
     for line, raw in enumerate(values, start=1):
-        cells = [marks.errors.get((line, n)) or typed(it) for n, it in enumerate(raw, start=1)]
+        cells = [
+            marks.errors.get((line, n)) or typed(value) for n, value in enumerate(raw, start=1)
+        ]
         has_content = _has_content(SheetRow(line, tuple(cells)))
-        ends = {n: it for n, it in ends.items() if it[0] >= line}
-        merged = tuple(ends)
-        for index, (_, value) in ends.items():
+        open_merges = {n: merge for n, merge in open_merges.items() if merge[0] >= line}
+        merged = tuple(open_merges)
+        for index, (_, value) in open_merges.items():
             cells[index] = value
         for column, bottom in marks.merged.get(line, ()):
             if column <= len(cells):
-                ends[column - 1] = bottom, cells[column - 1]
+                open_merges[column - 1] = bottom, cells[column - 1]
         if has_content:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
             styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
@@ -376,5 +388,6 @@ def _without_noise(value: float) -> Cell:
     if not exact.is_finite():
         return "#NUM!"
     _, digits, exponent = exact.normalize().as_tuple()
+    # A value of 16 digits with at most 6 decimals is taken as typed, and not as a rounding error.
     is_typed = len(digits) == 16 and int(exponent) >= -6
     return exact if is_typed or abs(exact - shown) >= Decimal("0.0005") else shown

@@ -62,7 +62,9 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
     _check_total(list(scanner.sheets.values()), limits)
     with CalamineWorkbook.from_filelike(BytesIO(data)) as book:
         # A chart has no cells, and doesn't count in the numbers of an xlsb file's worksheets.
-        worksheets = (it for it in book.sheets_metadata if it.typ != SheetTypeEnum.ChartSheet)
+        worksheets = (
+            entry for entry in book.sheets_metadata if entry.typ != SheetTypeEnum.ChartSheet
+        )
         for number, metadata in enumerate(worksheets, start=1):
             name = metadata.name
             marks = scanner.sheets.get(name) or scanner.sheets.get(
@@ -72,7 +74,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
             marks.is_hidden = metadata.visible != SheetVisibleEnum.Visible
             sheet = book.get_sheet_by_name(name)
             marks.reach(*(last + 1 for last in sheet.end or (-1, -1)))
-            rows: list[list[object]] = [[*it] for it in sheet.to_python(skip_empty_area=False)]
+            rows: list[list[object]] = [[*row] for row in sheet.to_python(skip_empty_area=False)]
             yield name, _padded(rows, marks), marks
 
 
@@ -92,7 +94,7 @@ def _sheet_names(packed: ZipFile) -> dict[str, str]:
     names = {}
     with suppress(KeyError, ParseError):
         links = fromstring(packed.read("xl/_rels/workbook.xml.rels"))
-        parts = {it.get("Id"): it.get("Target", "").removeprefix("/xl/") for it in links}
+        parts = {link.get("Id"): link.get("Target", "").removeprefix("/xl/") for link in links}
         for sheet in fromstring(packed.read("xl/workbook.xml")).iterfind(".//{*}sheet"):
             link = next((value for key, value in sheet.items() if key.endswith("}id")), "")
             names[f"xl/{parts[link]}"] = sheet.get("name", "")
@@ -106,7 +108,8 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
         file_contents=data, logfile=StringIO(), formatting_info=True, ragged_rows=True
     )
     codes = {
-        n: book.format_map[it.format_key].format_str or "" for n, it in enumerate(book.xf_list)
+        n: book.format_map[style.format_key].format_str or ""
+        for n, style in enumerate(book.xf_list)
     }
     seen: list[Marks] = []
     for sheet in book.sheets():
@@ -123,10 +126,12 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
                     marks.errors[line, column] = xlrd.error_text_from_code[cell.value]
                 elif cell.ctype == xlrd.XL_CELL_BOOLEAN:
                     row[column - 1] = bool(cell.value)
+                # Dates count days from 1900 or 1904, and the limit keeps them below the year 10000.
                 elif cell.ctype == xlrd.XL_CELL_DATE and 0 <= cell.value < 2_957_000:
                     moment = xlrd.xldate_as_datetime(cell.value, book.datemode)
                     row[column - 1] = moment if cell.value >= 1 else moment.time()
-                elif book.xf_list[cell.xf_index].format_key >= 164:  # lower ones are the locale's
+                # Formats below 164 are built in, and their currency is only the local one.
+                elif book.xf_list[cell.xf_index].format_key >= 164:
                     marks.set_format(line, column, codes[cell.xf_index])
         for top, bottom, left, _ in sheet.merged_cells:
             marks.merged.setdefault(top + 1, []).append((left + 1, bottom))
@@ -136,11 +141,11 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
 
 
 def _check_total(sheets: list[Marks], limits: Limits) -> None:
-    if sum(it.height * it.width for it in sheets) > 4 * limits.cells:
+    if sum(sheet.height * sheet.width for sheet in sheets) > 4 * limits.cells:
         raise WithRemedy(f"the file has more than {4 * limits.cells:,} cells in total; {ALONE}")
 
 
 def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:
     """Pad the rows with empty cells to cover all of the sheet's values and error cells."""
     rows = [*rows, *[[]] * (marks.height - len(rows))][: marks.height]
-    return [[*it, *[""] * (marks.width - len(it))][: marks.width] for it in rows]
+    return [[*row, *[""] * (marks.width - len(row))][: marks.width] for row in rows]

@@ -1,1 +1,5 @@
-"""Reads who holds what at the start: registers (``balances``) and lists of ``participants``."""
+"""Reads who holds what at the start of a run.
+
+A *register* (``balances``) has a row for each holding. A list of ``participants`` has a row for
+each institution, and a column for each asset.
+"""

@@ -1,4 +1,9 @@
-"""Determines the asset of each row of a balances file, so that no security is read as cash."""
+"""Determines the asset of each row of a balances file, so that no security is read as cash.
+
+An asset is a currency or a *series* (one issue of a bond or commodity). A row's own cells decide
+first, then the heading above its group of rows or the table's title, then the option ``defaults``.
+Otherwise the amount is cash, and the user is asked if anything in the file suggests otherwise.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,7 @@ _FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")
 CASH: Final = re.compile(
     r"\b(amount|amt|balance|value|cash|betrag|saldo|montant|solde|importe|importo|valor)\b"
 )
-"""The headers that the option ``columns`` may name as the amount without naming an asset."""
+"""Matches the headers of amounts that are taken for cash without a question."""
 _OF_SECURITIES: Final = re.compile(r"maturity|coupon|tenor|isin|securit(y|ies) (name|desc)")
 
 
@@ -29,21 +34,30 @@ class Assets:
         self._has_column = bool(found.headers.keys() & {"asset", "isin"})
         self._is_face_value = bool(_FACE_VALUE.search(words(found.headers.get("amount", ""))))
         headings = {record.section for record in found.records}
-        self._headed = {it: series for it in headings if (series := names.series_in(it, directory))}
+        self._headed = {
+            heading: series
+            for heading in headings
+            if (series := names.series_in(heading, directory))
+        }
+        """Heading -> the series that it names, for the headings that name any."""
         titles = (row.text for row in found.remarks if row.line < found.records[0].line)
-        self._titled = [it for title in titles for it in names.series_in(title, directory)]
-        below = {it.text for it in found.remarks if it.line > found.records[0].line} & headings
-        self.used = [SECTION] if all(it in self._headed or it in CURRENCIES for it in below) else []
+        self._titled = [named for title in titles for named in names.series_in(title, directory)]
+        """The series that the titles above the table name."""
+        below = {row.text for row in found.remarks if row.line > found.records[0].line} & headings
+        self.used = (
+            [SECTION] if all(text in self._headed or text in CURRENCIES for text in below) else []
+        )
         """``[SECTION]`` if the headings between the rows all name assets, and so count as read."""
 
     def of(self, record: Record) -> str:
         """A row's series or currency; empty if only its amount names one. Raises ``FileError``."""
         cells = [(key, record.cells[key]) for key in names.ASSET_KEYS if key in record.cells]
-        own = [(key, cell) for key, cell in cells if cell.line]
-        if not own and in_notation(record.required("amount"), self._options):
+        # A cell without a line comes from the option ``defaults``.
+        in_file = [(key, cell) for key, cell in cells if cell.line]
+        if not in_file and in_notation(record.required("amount"), self._options):
             return ""
-        series, code = names.series_and_currency(dict(own), record.line, self._options)
-        is_stated = any(key != "currency" for key, _ in own)
+        series, code = names.series_and_currency(dict(in_file), record.line, self._options)
+        is_stated = any(key != "currency" for key, _ in in_file)
         if not series and not is_stated:
             series = self._from_titles(record)
         if not series and not is_stated:
@@ -59,7 +73,7 @@ class Assets:
     def _from_titles(self, record: Record) -> str:
         """The series in a row's heading or, if no heading names one, in the table's titles."""
         named = self._headed.get(record.section, []) if self._headed else self._titled
-        series = list(dict.fromkeys(self._options.names.get(it, it) for it in named))
+        series = list(dict.fromkeys(self._options.names.get(name, name) for name in named))
         is_grouped = len(self._headed) > 1
         if not series or self._has_column or ("asset" in self._options.defaults and not is_grouped):
             return ""
@@ -75,8 +89,8 @@ class Assets:
         if "account" in record.cells and str(record.cells["account"].value).endswith("/cash"):
             return
         options, unread = self._options, self._found.unread.values()
-        ignored = (it for it in unread if options.is_strict or not options.ignores(it))
-        column = next((it for it in ignored if _OF_SECURITIES.search(words(it))), "")
+        relevant = (title for title in unread if options.is_strict or not options.ignores(title))
+        column = next((title for title in relevant if _OF_SECURITIES.search(words(title))), "")
         has_unit = code or re.search(r"[^\d\s.,']", str(record.required("amount").value))
         likely = [*self._directory.series, code or self._options.currencies[""]]
         header = self._found.headers.get("amount", "")

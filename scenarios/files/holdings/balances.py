@@ -1,11 +1,10 @@
-"""Reads opening balances: a register of holdings, or the balances that chainsim exported.
-
-If trades had reserved some of the exported balances, the file needs the option ``names = { reserved
-= "free" }``.
+"""Reads ``genesis.balances`` from a *register*: a table with an account or owner and an amount in
+each row. Holders and custodians that the scenario lacks are added to it.
 
 The balances that ``chainsim export`` writes are recognised by their header, and read in minor
-units. Frozen amounts stay frozen, under the order ``opening`` of the licensor (or else the central
-bank), which can ``UNFREEZE`` them. Pending trades aren't imported.
+units. Frozen amounts stay frozen, under a freeze order named ``opening`` from the licensor (or else
+the central bank), which can ``UNFREEZE`` them. Pending trades aren't imported, so amounts that they
+had reserved need the option ``names = { reserved = "free" }``.
 """
 
 from __future__ import annotations
@@ -97,16 +96,19 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
 
     rows, found = converted(found, row, options)
     holders.question_conflicts()
-    owners = [holders.owner_of(it["account"]) for it in rows]
+    owners = [holders.owner_of(balance["account"]) for balance in rows]
     place_holders(owners, found, options)
     created = {*holders.owners, *holders.custodians}
     assign_countries(owners, created, found, options, is_export=is_export)
     check_denominations(rows, found, options)
-    balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
+    balances = Counter(
+        (balance["account"], balance["amount"].split()[-1], "frozen_by" in balance)
+        for balance in rows
+    )
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
         _warn_of_copies(rows, found, options)
-    headers = {key: words(it) for key, it in found.headers.items()}
+    headers = {key: words(header) for key, header in found.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
@@ -114,7 +116,10 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
 
 
 def _exported_freezes(found: Table, options: Reading) -> list[str]:
-    """The header of an export's column of freezes, if any. Genesis can freeze only amounts."""
+    """The header of an export's column ``freeze`` in a list, which is empty if there is none.
+
+    A genesis can freeze only amounts, so a note says that wider freezes are lost.
+    """
     for index, header in found.unread.items():
         if header != "freeze":
             continue
@@ -149,7 +154,7 @@ def check_denominations(rows: list[Raw], found: Table, options: Reading) -> None
             continue  # reported by the validation
         if step > 0 and held.minor % step:
             code = options.currencies[held.asset]
-            face, bond = (Units(decimals=tokens).text(it, code) for it in (held.minor, step))
+            face, bond = (Units(decimals=tokens).text(minor, code) for minor in (held.minor, step))
             size = Decimal(step).scaleb(-places_of(code, tokens))
             text = f"{face} is not a multiple of {bond}, the denomination of "
             text += f"{held.asset}; correct the amounts or the denomination, or, if the column "
@@ -170,7 +175,8 @@ class _Holders:
         self._conflicts: Final[dict[int, str]] = {}
 
     def of(self, record: Record, kind: str) -> Raw:
-        """A row's account, owner and custodian. Without an account, it is ``OWNER/kind``."""
+        """A row's account, owner and custodian. Without an account in the row, the id is
+        ``OWNER/cash`` or ``OWNER/bonds``, as ``kind`` says."""
         cells, directory = record.cells, self._directory
         row: Raw = {}
         owner, custodian = cells.get("owner"), cells.get("custodian")
@@ -179,7 +185,8 @@ class _Holders:
         if "account" in cells:
             name = names.renamed(record.required("account"), self._options)
             row["account"] = directory.account(name)
-            if directory.has_account(row["account"]):  # defaults are for new accounts
+            # A cell without a line is a default, and defaults apply only to new accounts.
+            if directory.has_account(row["account"]):
                 owner = owner if owner and owner.line else None
             elif owner is None:
                 is_address = re.fullmatch(r"[A-Za-z0-9+/=]{40,}", name)  # Base64 has slashes
@@ -232,6 +239,7 @@ class _Holders:
             self._options.doubt(cause, question, lines[0], skip=lines)
 
     def _owner(self, cell: CellEntry, record: Record) -> str:
+        """The id of the party in an owner's cell. An unknown party is added to the scenario."""
         directory, options = self._directory, self._options
         name, custodian = names.renamed(cell, options), record.cells.get("custodian")
         bic, name = self._bics_and_names.get(name, ("", name))
@@ -263,7 +271,7 @@ class _Holders:
         return self.owners[-1]
 
     def _give_role(self, node: str, cell: CellEntry) -> None:
-        """Declare a holder that is so far only a validator, and so could make no payment."""
+        """Give a role to a holder that is only a validator so far, and so could make no payment."""
         role = names.renamed(cell, self._options)
         if not cell.line:  # a default for all rows says less than the node's own role
             role = self._directory.node_roles.get(node, role)
@@ -272,27 +280,30 @@ class _Holders:
 
 
 def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
-    """Find a second owner column (BICs or names); return its header and each (BIC, name).
+    """Find a second column of owners, so that one has their BICs and the other their names.
 
-    A BIC beside an investor may be that of its bank. So the columns must match one to one, and
-    either have like headers ("Participant BIC", "Participant name") or describe institutions.
+    Return a list with its header, and a map from each owner's cell to (BIC, name); both are empty
+    if there is none. A BIC beside an investor may be that of its bank. So the columns must match
+    one to one, and either have like headers ("Participant BIC", "Participant name") or describe
+    institutions.
     """
-    own = _KIND_OF_NAME.sub("", words(found.headers.get("owner", ""))).strip()
+    owner_stem = _KIND_OF_NAME.sub("", words(found.headers.get("owner", ""))).strip()
     are_firms = options.defaults.get("role", "investor") != "investor"
     records = [record for record in found.records if "owner" in record.cells]
     for index, header in found.unread.items() if "owner" in found.headers else ():
         stem, count = _KIND_OF_NAME.subn("", words(header))
-        is_like = stem.strip() == own or (are_firms and not (own and stem.strip()))
+        is_like = stem.strip() == owner_stem or (are_firms and not (owner_stem and stem.strip()))
         if not count or not is_like or options.ignores(header):
             continue
-        pairs = {(str(it.cells["owner"].value), it.at(index)) for it in records}
-        owners, others = {it for it, _ in pairs}, {it for _, it in pairs} - {""}
+        pairs = {(str(record.cells["owner"].value), record.at(index)) for record in records}
+        owners = {owner for owner, _ in pairs}
+        others = {other for _, other in pairs} - {""}
         are_bics = [all(map(_BIC.fullmatch, cells)) for cells in (owners, others)]
         # Two banks may share a name, as long as the owner's column tells them apart.
         is_unique = len(others) == len(owners) or (are_bics[0] and all(name for _, name in pairs))
         if len(pairs) == len(owners) and is_unique and sum(are_bics) == 1:
             options.summary.note(f'"{found.headers["owner"]}" and "{header}" both name new holders')
-            return [header], {it[0]: it if are_bics[0] else it[::-1] for it in pairs}
+            return [header], {pair[0]: pair if are_bics[0] else pair[::-1] for pair in pairs}
     return [], {}
 
 

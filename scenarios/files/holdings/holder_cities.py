@@ -1,7 +1,7 @@
-"""Places the holders of a register in the cities that its column ``city`` gives.
+"""Assigns the holders in a file of opening balances to the cities in its column ``city``.
 
-If ``where`` filters by that column, it places no holder unless the options also have ``meanings = {
-City = "city" }``.
+A party's city determines its latencies to the validators. If the option ``where`` filters by that
+column, the column is read only with the further option ``meanings = { City = "city" }``.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ MAX_CITIES: Final = 50
 
 
 def city_column(options: Reading) -> Column:
-    """The column of cities. Where earlier releases loaded a file without reading the header "City",
-    only an option maps it, so that those scenarios keep their results."""
+    """The description of the column of cities.
+
+    Earlier releases left a column "City" unread under schema 1, or if ``where`` filtered by it. In
+    those cases only an option maps it, so that such scenarios keep their results.
+    """
     was_unread = not options.is_strict or "city" in map(words, options.where)
     return Column("city", () if was_unread else ("city",), required=False)
 

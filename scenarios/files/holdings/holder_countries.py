@@ -1,15 +1,15 @@
-"""Gives the holders of a register, or the parties of a list, the countries in their rows.
-
-Releases up to 0.14.0 had no such column, and loaded a file with one only if it stayed unread. Such
-a file must keep its result, so its header alone maps the column only where those releases refused
-the file. In all other cases, the file's summary says how to have the column read.
+"""Sets each holder's country from a file of opening balances or a list of participants.
 
 A party that already has a country keeps it, so that a scenario can ask what would happen if a
-holder in a register lived elsewhere.
+holder in the file lived elsewhere.
 
 A blank cell takes ``genesis.country``, if that is set. Otherwise, as with "N/A" or "#N/A", a new
-holder's country is unknown. ``where`` compares spellings, not countries, so "Poland" doesn't select
-"PL".
+holder's country is unknown. The option ``where`` compares spellings, not countries, so "Poland"
+doesn't select "PL".
+
+Releases up to 0.14.0 did not read countries. A file that they accepted must keep its result, so the
+column is recognised by its header only where they refused the file (see ``country_column``). In all
+other cases, the file's summary says how to have the column read.
 """
 
 from __future__ import annotations
@@ -46,10 +46,10 @@ _MAX_COUNTRIES: Final = 50
 
 
 def country_column(options: Reading) -> Column:
-    """The column of countries, with the headers that map it under these options.
+    """The description of the column of countries, with the headers by which it is recognised.
 
-    Under schema 1, beside ``"*" = "ignore"``, or if ``where`` filters by it, no header does. The
-    column is then read only with ``columns = { country = "Country" }``.
+    It has none under schema 1, with the option ``meanings = { "*" = "ignore" }``, or if ``where``
+    filters by it. The column is then read only with ``columns = { country = "Country" }``.
     """
     headers: tuple[str, ...] = ()
     if options.is_strict and not options.ignores_rest:
@@ -107,12 +107,16 @@ def _stated_countries(
         if cell is None or not cell.line or codes[cell.text] == UNKNOWN_COUNTRY:
             continue
         code = codes[cell.text]
-        if own := directory.country_of(holder):
-            if own != code:
-                overruled.setdefault(holder, f"{holder} has {own}, not {code} (line {cell.line})")
+        if declared := directory.country_of(holder):
+            if declared != code:
+                overruled.setdefault(
+                    holder, f"{holder} has {declared}, not {code} (line {cell.line})"
+                )
             continue
         if is_export and holder not in directory.parties:
-            continue  # An export states even the default country of a crowd's investors.
+            # An export also lists the investors that `genesis.crowds` generates, with their
+            # default country.
+            continue
         earlier = countries.get(holder)
         if earlier == code:
             continue
@@ -146,7 +150,8 @@ def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]
             continue
         name = _country_text(cell, options)
         if is_export and _EXPORTED_CODE.fullmatch(name):
-            codes[cell.text] = name  # A ledger accepts any two capitals, and "NA" is no mark there.
+            # A ledger accepts any two capitals, and in its export "NA" is no "not available".
+            codes[cell.text] = name
         elif name.upper() == _NAMIBIA:
             codes[cell.text] = _NAMIBIA
             if cell.line and cell.text not in options.names:
@@ -169,7 +174,8 @@ def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]
 
 
 def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: Reading) -> None:
-    """Say in one warning how the cells were read that are codes only without their punctuation."""
+    """Say in one warning how cells such as "T.C." were read, which are codes only without their
+    punctuation."""
     readings = []
     for cell in cells:
         code = codes[cell.text]
@@ -182,8 +188,11 @@ def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: R
 
 
 def _country_text(cell: CellEntry, options: Reading) -> str:
-    """A cell's text after ``names``, which may translate a spreadsheet's error too: the row's
-    holding is sound, so leaving it out is no remedy."""
+    """A cell's text, translated by the option ``names``.
+
+    Here ``names`` may also translate a spreadsheet's error such as #N/A, because the row's holding
+    is valid and should not have to be skipped.
+    """
     if cell.text in ERRORS:
         return options.names.get(cell.text, cell.text)
     return names.renamed(cell, options)

@@ -1,4 +1,8 @@
-"""Refuses a register with holdings of metal, before the user answers questions in vain."""
+"""Refuses a file of opening balances that has holdings of a metal, such as gold.
+
+A vault must attest metal before tokens are minted for it, so no account can start with any. The
+refusal comes before all questions about the file, which the user would otherwise answer in vain.
+"""
 
 from __future__ import annotations
 
@@ -14,18 +18,22 @@ from scenarios.files.quantities.weight_units import header_unit, is_weight
 
 @contextmanager
 def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
-    """Raises ``FileError`` if the register that is read inside holds metal. Until it can be read,
-    its columns are unknown, so any mention of metal counts and replaces the question."""
+    """Wraps the reading of a balances file, and raises ``FileError`` if the file holds metal.
+
+    If the reading fails, the columns are unknown. Any mention of a metal or a weight then counts,
+    and the refusal replaces the original error.
+    """
     try:
         yield
     except FileError as error:
         # An option may already be meant to leave the metal out.
         is_selected = options.where and not options.metals.intersection(options.where.values())
-        if options.metals and not is_selected and error.remedy is not Remedy.OPTION:
-            for series, line in _mentions(sheets, options):
-                raise _refusal(series, line) from None
+        may_have_metal = options.metals and not is_selected and error.remedy is not Remedy.OPTION
+        if may_have_metal and (mention := next(_mentions(sheets, options), None)):
+            raise _refusal(*mention) from None
         raise
-    for series in sorted(options.metals.intersection(options.summary.totals)):
+    if held_metals := options.metals.intersection(options.summary.totals):
+        series = min(held_metals)
         lines = (line for named, line in _mentions(sheets, options) if named == series)
         raise _refusal(series, next(lines, 0))
 

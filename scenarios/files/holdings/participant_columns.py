@@ -1,7 +1,9 @@
-"""Finds the columns of a list of participants, mainly by their cells, and asks about the rest.
+"""Works out what each column of a list of participants holds, and asks the user about the rest.
 
-A column of figures is read unasked only if its whole header names cash or one series: "Bonds (KES)"
-and "Credit limit (KES)" state a currency too.
+Such a list has a row for each institution, and a column for each asset: a currency, or a *series*
+(one issue of a security). Names, roles and cities are mainly recognised by their cells. A column of
+figures is read without a question only if its whole header names cash or one series. A currency in
+the header is not enough, as "Bonds (KES)" and "Credit limit (KES)" show.
 """
 
 from __future__ import annotations
@@ -71,7 +73,8 @@ def without_series(header: str, options: Reading) -> str:
 
 
 def is_list(sheets: list[Sheet], options: Reading) -> bool:
-    """Whether a file of opening balances is a list of participants, and not a register."""
+    """Whether a file of opening balances is a list of participants, and not a *register*, which has
+    a row for each holding."""
     if options.columns.keys() & {"name", *assets_of(options)}:
         return True
     if options.columns.keys() - {*_KEYS}:
@@ -96,7 +99,10 @@ def _has_list_headers(header: Header, options: Reading) -> bool:
 
 
 def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
-    """The likely header of each sheet, the widest first: its first row that is about full."""
+    """The likely header of each sheet, the best candidate first.
+
+    It is the first row that fills all or all but one of the cells of the widest row.
+    """
     skipped = SkippedLines(options)
     ranked = []
     for sheet in sheets:
@@ -132,6 +138,8 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
 
 
 def _places(header: Header, options: Reading) -> dict[str, int]:
+    """Map each field or asset to the index of its column. Raises ``OptionNeeded`` for columns whose
+    meaning is unknown."""
     titles = header.names
     places = _stated(titles, options)
     unknown = {}
@@ -184,7 +192,7 @@ def _places(header: Header, options: Reading) -> dict[str, int]:
 def _country_index(
     titles: list[str], unknown: dict[int, list[str]], places: dict[str, int], options: Reading
 ) -> int | None:
-    """The one of the ``unknown`` columns that has the countries; None if there is no such one."""
+    """The index of the column of countries among the ``unknown`` columns; None if there is none."""
     headers = country_column(options).names
     indexes = [index for index in unknown if words(titles[index]) in headers]
     distinct = [index for index, cells in unknown.items() if _are_names(cells, options)]
@@ -242,14 +250,15 @@ def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> 
         return "role"
     cities = set(map(city_key, directory.cities))
     if words(title) in country_column(options).names:
-        # A list without a column of cities has always placed its banks by "Singapore" and the like.
+        # As in earlier releases, countries such as "Singapore" serve as cities if there are none.
         has_cities = "city" in map(words, header.title)
         return "city" if not has_cities and cities.issuperset(map(city_key, cells)) else ""
     return "city" if _mostly(cells, lambda cell: city_key(cell) in cities) else ""
 
 
 def _asset_in(title: str, options: Reading) -> str:
-    """The asset of a header that has only a series or words for cash, besides a unit."""
+    """The asset that a header names, as in "Cash (KES)" or "BOND-10 face value"; empty if the
+    header has other words besides a unit."""
     series = names.series_in(title, options.directory)
     rest = [word for word in words(without_series(title, options)).split() if word not in MONEY]
     is_amount = " ".join(rest) in AMOUNT.names
@@ -291,7 +300,7 @@ def _are_figures(cells: list[str], options: Reading) -> bool:
 
 
 def _are_names(cells: list[str], options: Reading) -> bool:
-    """Whether nearly all cells are different texts. Some names may repeat."""
+    """Whether the cells can be names: they are texts, and at least three quarters are distinct."""
     return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells, options)
 
 
@@ -311,6 +320,7 @@ def _question(
     )
     if figures and not options.directory.series:
         question.details.append("a column of securities needs its series in genesis.series")
+    # The file is read again with each example answer ("a trial"), to find the later questions.
     example = dict.fromkeys(samples, IGNORE)
     if "name" not in places:
         example[max(texts or figures, key=lambda title: len(set(samples[title])))] = "name"

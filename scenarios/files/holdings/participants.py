@@ -1,17 +1,17 @@
 """Reads a list of participants: one row for each institution, and one column for each asset.
 
-The table is read once for each asset, as a register of that asset would be, so that every column
-has its own unit, number format and check of totals.
+A scenario names the file in ``genesis.parties`` or ``genesis.balances``. The reader adds the
+parties and their accounts, and returns their opening balances. The table is read once for each
+asset, so that every column has its own unit, number format and check of totals.
 
 Rows with different codes in the column ``id`` are different parties, even if their names are equal;
 other files must then use the id. If two columns are mapped to ``id``, such as a national code and a
 BIC, the first gives the party's id.
 
-A row with only a name is a heading, unless the option ``lines`` marks it as a "record". The option
-``names = { "N/A" = "nil" }`` reads N/A as zero.
+A row with only a name is a heading, unless the option ``lines`` marks it as a "record". A blank
+balance is zero, and the option ``names = { "N/A" = "nil" }`` reads N/A as zero too.
 
-A blank balance is zero. A validator with the role ``central-bank`` or ``ministry`` becomes that
-party if the list has none.
+A validator with the role ``central-bank`` or ``ministry`` becomes that party if the list has none.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _ROLES: Final = (
 def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Declare a list's parties and accounts; return their opening balances, each with its record.
     Raises ``FileError``."""
-    # No release read such lists, so no schema needs the lenient reading.
+    # Older schemas read leniently only to keep their files working, and no such file was a list.
     options = replace(options, is_strict=True, has_strict_units=True)
     header, assets = find_columns(sheets, options)
     fields = {field.key: assets.pop(field.key) for field in FIELDS if field.key in assets}
@@ -217,7 +217,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     names.note_created("new parties", created, options)
     options.summary.note("default: the accounts are PARTY/cash and PARTY/bonds")
 
-    # A list of banks seldom names those who open the days and issue the securities.
+    # A list of banks seldom names the central bank and the ministry, which open the business days
+    # and issue the securities.
     for node, role in directory.node_roles.items():
         is_needed = role in ("central-bank", "ministry") and directory.is_only_node(node)
         if is_needed and not directory.with_role(PARTY_ROLES[role]):
@@ -230,7 +231,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
 
 
 def _repeated(repeats: dict[int, str], *, has_ids: bool) -> FileError:
-    """The error for the lines that name an earlier row's party, each with a clause on that."""
+    """The error for rows that repeat a party. ``repeats`` maps each line to a clause that says
+    so."""
     first, *others = repeats
     text = f"{repeats[first]}, but a list of participants has one row for each"
     if others:

@@ -1,6 +1,7 @@
-"""Selects the locales of the Unicode CLDR that may have written a file, and their currency signs.
+"""Looks up locales, currency signs and country names in the Unicode CLDR, for reading data files.
 
-Babel is imported on first use, because most files need none of its data.
+The scenario's currencies suggest where a file was written: with SEK, "kr" is a krona and "mn" a
+million. Babel is imported on first use, because most files need none of its data.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ def home_locales(codes: Codes) -> list[Locale]:
 
 
 def countries_of(codes: Codes) -> frozenset[str]:
-    """The countries that use these currencies, which ``home_locales`` takes in their place."""
+    """The codes of the countries that use these currencies; ``home_locales`` accepts them too."""
     from babel.core import get_global
 
     users = get_global("all_currencies")
@@ -116,8 +117,8 @@ def signs_of(code: str) -> frozenset[str]:
 
 @cache
 def compact_scales(codes: Codes) -> dict[str, set[int]]:
-    """The factors that the currencies' countries abbreviate, by the letters of the abbreviation or
-    word: in Sweden, "mn" is a million."""
+    """Maps the words and abbreviations for large numbers in the currencies' countries to their
+    factors: in Sweden, "mn" is a million."""
     scales: dict[str, set[int]] = {}
     for locale in home_locales(codes):
         for by_plural in locale.compact_decimal_formats.values():

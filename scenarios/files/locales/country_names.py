@@ -50,7 +50,7 @@ _NO_COUNTRIES: Final = ("AC", "CP", "DG", "EU", "QO", "TA", "XA", "XB", "ZZ")
 _CAPITALS: Final = re.compile("[A-Z]{2,3}")
 _THREE_LETTERS: Final = re.compile("[A-Za-z]{3}")
 _SHORT_TEXT: Final = re.compile(r"[\W_]*([A-Za-z](?:[.\s_-]*[A-Za-z]){1,2})[\W_]*")
-"""Matches two or three letters with punctuation. A slash between them always makes a mark."""
+"""Matches two or three letters with punctuation, but not with a slash between them, as in "N/A"."""
 _MARKS: Final = ("NA", "NC", "NR", "SD")
 """The codes that usually mean "no data" if they have any punctuation, as in "<NA>"."""
 _DOUBTFUL_INITIALS: Final = re.compile("[NS].|BD|DK|MD")
@@ -61,15 +61,15 @@ _OTHER_WORDS: Final = ("CAD", "END")
 
 
 class _Names(NamedTuple):
-    """The codes of the countries that have a name, by the name's key."""
+    """Three indexes from a normalised name to the codes of the countries that have that name."""
 
     official: dict[str, set[str]]
-    """By ``_accented_key``, in English and in the official languages."""
+    """The names in English and in the official languages, normalised by ``_accented_key``."""
     unaccented: dict[str, set[str]]
-    """The same names by ``_bare_key``."""
+    """The ``official`` names, normalised by ``_bare_key``."""
     anywhere: dict[str, set[str]]
-    """By ``name_key``, in every language. Many have names like ordinary words, such as "Sin" for
-    China, so these only raise doubt."""
+    """The names in every language, normalised by ``name_key``. Many resemble ordinary words, such
+    as "Sin" for China, so they can make a name ambiguous, but never identify a country."""
 
 
 def country_code(text: str) -> str | None:
@@ -102,7 +102,7 @@ def possible_countries(text: str) -> list[str]:
     is_initials = _CAPITALS.fullmatch(text) and _accented_key(text) not in _names().official
     if is_initials or text in _OTHER_WORDS:
         return []
-    # No language has an English name for another country, so most files need no further names.
+    # No English name means another country in any language, so the slow index is seldom needed.
     if code := _english_index().get(_accented_key(text)):
         return [code]
     return sorted(_countries_named(text))
@@ -111,16 +111,16 @@ def possible_countries(text: str) -> list[str]:
 def _short_letters(text: str) -> str:
     """The letters of a text that may be a code or an abbreviation, such as "the U.K."; otherwise
     an empty string."""
-    found = _SHORT_TEXT.fullmatch(re.sub(r"(?i)\bthe\b", "", text))
-    if not found:
+    match = _SHORT_TEXT.fullmatch(re.sub(r"(?i)\bthe\b", "", text))
+    if not match:
         return ""
-    short = "".join(filter(str.isalpha, found[1]))
+    short = "".join(filter(str.isalpha, match[1]))
     if short == text or short.upper() in _ABBREVIATIONS:
         return short
     if short.upper() in _MARKS:
         return ""
     # Two small letters with points abbreviate ordinary words, as in "p.m." and "i.e.".
-    is_two_initials = len(short) == 2 and short != found[1]
+    is_two_initials = len(short) == 2 and short != match[1]
     if is_two_initials and (not short.isupper() or _DOUBTFUL_INITIALS.fullmatch(short)):
         return ""
     return short
@@ -217,8 +217,8 @@ def _accented_key(name: str) -> str:
     text = re.sub(r"\bst\b(?=.*\w)", "saint", text)
     text = re.sub(r"\bthe\b", "", text)
     # Many scripts write vowels as combining marks, which `\w` doesn't match.
-    kept = (sign if unicodedata.category(sign)[0] in "LMN" else " " for sign in text)
-    return " ".join("".join(kept).split())
+    characters = (sign if unicodedata.category(sign)[0] in "LMN" else " " for sign in text)
+    return " ".join("".join(characters).split())
 
 
 def _bare_key(name: str) -> str:

@@ -4,6 +4,8 @@ Sample dates and times are formatted in each locale, and a cell is looked up amo
 letters. The locales of the scenario's currencies come first, since they load fast and settle words
 such as "lip", which is July in Polish and June in Croatian. Nothing is read if the locales
 disagree.
+
+A *scope* selects the locales: a set of currency codes for their countries, or None for all.
 """
 
 from __future__ import annotations
@@ -61,7 +63,7 @@ class _Layout(msgspec.Struct, frozen=True):
 def _letters(text: str) -> str:
     """A text's letters and their marks, without case, spaces or punctuation."""
     plain = unicodedata.normalize("NFKC", text).casefold()
-    return "".join(it for it in plain if unicodedata.category(it)[0] in "LM")
+    return "".join(char for char in plain if unicodedata.category(char)[0] in "LM")
 
 
 @lru_cache(maxsize=1024)
@@ -85,7 +87,7 @@ def _layouts(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
         for pattern in ("short", "medium", "long", *_SPREADSHEET_DATES):
             for month in range(1, 13):
                 text = format_date(datetime.date(_YEAR, month, _DAY), pattern, locale)
-                fields = "".join(names.get(int(it), "m") for it in _NUMBER.findall(text))
+                fields = "".join(names.get(int(number), "m") for number in _NUMBER.findall(text))
                 layouts[_shape(text)].add(_Layout(fields, 0 if "m" in fields else month))
     return dict(layouts)
 
@@ -221,7 +223,7 @@ def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> s
     if scope is None and _ZONE_LIKE.fullmatch(_NUMBER.sub("", words)):
         return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
     hours = _hours(scope).get((letters, shown), set())
-    # Few languages abbreviate a weekday like another's afternoon, so only the scenario's count.
+    # An afternoon hour stands, unless its word is also a weekday in the scenario's own languages.
     if shown + 12 in hours and letters not in _weekdays(codes):
         return hours
     # Only its capitals tell the German Saturday, "Sa", from the Vietnamese morning, "SA".
@@ -233,5 +235,7 @@ def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> s
 @cache
 def _day_parts(scope: Codes | None) -> set[str]:
     """The names of the parts of the day, with their capitals but without punctuation."""
-    tables = (it for locale in _locales(scope) for it in locale.day_periods["format"].values())
-    return {re.sub(r"\W", "", name) for it in tables for name in it.values()}
+    tables = (
+        table for locale in _locales(scope) for table in locale.day_periods["format"].values()
+    )
+    return {re.sub(r"\W", "", name) for table in tables for name in table.values()}

@@ -1,1 +1,1 @@
-"""Reads logs of payments and trades. Start at ``log``."""
+"""Reads exported logs of payments and trades, which a scenario replays. Start at ``log.py``."""

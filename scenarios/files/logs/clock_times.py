@@ -1,4 +1,8 @@
-"""Parses the clock times of a log, and converts them to the market's time zone."""
+"""Parses the clock times of a log of payments, and converts them to the market's time zone.
+
+The option ``timezone`` names the market's zone. A time's own zone may stand in its cell, in a
+column of zones or in the header. ``log.py`` uses one ``ClockTimes`` for each file.
+"""
 
 from __future__ import annotations
 
@@ -51,12 +55,13 @@ _WORDED_DAY: Final = re.compile(r"[^\d:]*\d{1,4}(?:[^\d:]+\d{1,4}){1,2}[^\d:]*")
 """Matches the numbers of a date among any words, as in "10 de mar. de 2027"."""
 _DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")
 DATES_ALONE: Final = "dates"
-"""The unit of a column of dates that stands in for that of the times."""
+"""The unit that marks the column "time" as a column of dates, in a log that has no times."""
 _DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
 """Matches a cell such as "09.03.15", which may be a date or a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
 """A DataFrame's timedelta, as the API writes it."""
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
+"""Microseconds in one unit of each Unix ``time_format``."""
 
 
 class ClockTimes:
@@ -80,7 +85,7 @@ class ClockTimes:
         self._column_zone: Final = header_zone(found, "time", self._market, year)
         self._deadline_zone: Final = header_zone(found, "deadline", self._market, year)
         self._has_bare_times = False
-        """Whether the zone of some time is stated nowhere."""
+        """Whether any time has no zone in its cell, its row or its header."""
         self._bare_deadlines: Final[dict[tzinfo | None, list[int]]] = {}
         """The lines of the deadlines that state no zone, by the zone in which they were read."""
         self._dates: Final[dict[tuple[object, int], date]] = {}
@@ -89,12 +94,12 @@ class ClockTimes:
         is_of_dates = found.units.get("time") == DATES_ALONE
         self._days: Final = self._numbered_days("time" if is_of_dates else "date")
         self.has_dates_only: Final = not self._format and all(
-            isinstance(it.value, date)
-            or (is_of_dates and it.text.isdecimal() and len(it.text) <= len("YYYYMMDD"))
-            or (is_of_dates and _WORDED_DAY.fullmatch(it.text))
-            or _DAY.fullmatch(str(it.value))
-            or (is_dated and _DOTTED.fullmatch(str(it.value)))
-            for it in found.column("time")
+            isinstance(cell.value, date)
+            or (is_of_dates and cell.text.isdecimal() and len(cell.text) <= len("YYYYMMDD"))
+            or (is_of_dates and _WORDED_DAY.fullmatch(cell.text))
+            or _DAY.fullmatch(str(cell.value))
+            or (is_dated and _DOTTED.fullmatch(str(cell.value)))
+            for cell in found.column("time")
         )
         """Whether the column of times has dates without times."""
         self.had_date = False
@@ -104,7 +109,8 @@ class ClockTimes:
         self._converted: Final[dict[str, None]] = {}
         """The other zones from which times were converted to the market's."""
         self._shifted: Final[dict[str, OutOfSeason]] = {}
-        """The uses of the market's abbreviations in the wrong season, by abbreviation."""
+        """The times that have an abbreviation of the market's zone in the wrong season, such as CET
+        in July, by abbreviation."""
 
     @property
     def remark(self) -> str:
@@ -117,8 +123,11 @@ class ClockTimes:
         return f"times are taken as written, in {zone}; timezone sets the market's" if zone else ""
 
     def warn_of_shifts(self) -> None:
-        """Report the times that were converted from an abbreviation of the market's own zone, as
-        CET is in summer. Many systems write one abbreviation all year, and mean local time."""
+        """Warn of the times that were shifted because their zone is out of season, like CET in
+        July.
+
+        Many systems write one abbreviation all year, and mean local time.
+        """
         summary = self._options.summary
         for name, use in self._shifted.items():
             assert self._market is not None
@@ -154,7 +163,8 @@ class ClockTimes:
         return self._dates[key]
 
     def _numbered_days(self, key: str) -> list[date]:
-        """The run's business days, if the column ``key`` numbers them; otherwise none."""
+        """The run's business days from the first on, if the column ``key`` refers to them by the
+        numbers 1, 2, …; otherwise an empty list."""
         options, cells = self._options, self._table.column(key)
         if not cells or not all(_DAY_NUMBER.fullmatch(cell.text) for cell in cells):
             return []
@@ -183,8 +193,10 @@ class ClockTimes:
         except UnknownZone as error:
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         except NotATime as error:
+            # If other times were parsed, or this one has hardly any digits, the row is wrong and
+            # no option for the whole column would help.
             if self._has_parsed or sum(map(str.isdigit, error.text)) < 3:
-                raise self._at_fault(error) from None  # the row, and not the column's layout
+                raise self._at_fault(error) from None
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         self.had_date = own_day is not None
         zone = zone or self._column_zone
@@ -222,7 +234,8 @@ class ClockTimes:
         return own_day and local_day, clock
 
     def _at_fault(self, error: NotATime) -> FileError:
-        """The error for a single cell. With a remedy of its own, it could not be skipped."""
+        """The error for one cell that is no time. If unreadable rows are to be skipped, it gets no
+        advice on writing a colon, because an error that states its own remedy is never skipped."""
         return error if self._options.unreadable else with_colon(error)
 
     def _as_written(
@@ -285,23 +298,24 @@ class ClockTimes:
 
     def _clock(self, text: str, cell: CellEntry, day: date | None) -> _Written:
         """Parse a time with colons, which may have a date, "am" or "pm", and a zone."""
-        found = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
-        if found is None:
+        parts = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
+        if parts is None:
             raise NotATime(text, cell)
         self._has_parsed = True
-        hour = int(found["h"])
-        if found["half"]:
-            hour = hour % 12 + 12 * (found["half"][0] in "pP") if 0 < hour <= 12 else -1
-        micros = int((found["f"] or "").ljust(6, "0")[:6])
+        hour = int(parts["h"])
+        if parts["half"]:
+            # An hour outside 1 to 12 becomes -1, which `time` refuses below.
+            hour = hour % 12 + 12 * (parts["half"][0] in "pP") if 0 < hour <= 12 else -1
+        micros = int((parts["f"] or "").ljust(6, "0")[:6])
         try:
-            clock = time(hour, int(found["m"]), int(found["s"] or 0), micros)
+            clock = time(hour, int(parts["m"]), int(parts["s"] or 0), micros)
         except ValueError:
             raise FileError(f"{quoted(text)} is not a valid time", cell.line, cell.column) from None
         own_day = zone = None
-        if found["date"]:
-            own_day = self.day(CellEntry(found["date"].strip(" ,\u060c"), cell.line, cell.column))
-        if found["zone"]:
-            zone = self._zone(found["zone"], cell, own_day or day)
+        if parts["date"]:
+            own_day = self.day(CellEntry(parts["date"].strip(" ,\u060c"), cell.line, cell.column))
+        if parts["zone"]:
+            zone = self._zone(parts["zone"], cell, own_day or day)
         return own_day, clock, zone
 
     def _formatted(self, cell: CellEntry) -> _Written:

@@ -1,4 +1,9 @@
-"""Reads a log of payments and trades, as an RTGS system or a securities depository exports it."""
+"""Reads a log of payments and trades, as an RTGS system or a securities depository exports it.
+
+A workload of the kind ``log`` replays the rows. A row with only an amount is a payment. A row with
+a quantity of a *series* (one issue of a bond or metal) is a trade if it also has an amount or
+price, and otherwise a delivery free of payment. ``log_columns.py`` describes the columns.
+"""
 
 from __future__ import annotations
 
@@ -36,31 +41,32 @@ from scenarios.values.money import parse_amount
 
 def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Table]:
     """Read the ``rows`` of a ``log`` workload. Raises ``FileError``."""
-    found = read_table(sheets, options)
-    reader = _Reader(found, options)
-    question_timeless(found, options)
-    rows, found = converted(found, reader.row, options)
-    question_deadlines(reader.deadline_errors, found)
+    table = read_table(sheets, options)
+    reader = _Reader(table, options)
+    question_timeless(table, options)
+    rows, table = converted(table, reader.row, options)
+    question_deadlines(reader.deadline_errors, table)
     if options.rounding:
-        rows, found = _without_zeros(rows, found, options)
+        rows, table = _without_zeros(rows, table, options)
     reader.summarise(rows)
-    warn_of_repeats(rows, found, options)
-    hint_at_deadlines(found, options)
+    warn_of_repeats(rows, table, options)
+    hint_at_deadlines(table, options)
     ids = resolve_parties([row[side] for row in rows for side in SIDES], options)
-    for row in rows if ids else ():
-        row.update({side: ids[row[side]] for side in SIDES if row[side] in ids})
-    return rows, found
+    if ids:
+        for row in rows:
+            row.update({side: ids[row[side]] for side in SIDES if row[side] in ids})
+    return rows, table
 
 
 def _without_zeros(
     rows: list[dict[str, Any]], found: Table, options: Reading
 ) -> tuple[list[dict[str, Any]], Table]:
     """Leave out the payments that are zero after rounding, which the ledger would refuse."""
-    pairs, tokens = list(zip(rows, found.records, strict=True)), options.decimals
+    pairs = list(zip(rows, found.records, strict=True))
     zeros = {
-        r.line
-        for it, r in pairs
-        if "quantity" not in it and not parse_amount(it["amount"], tokens).minor
+        record.line
+        for row, record in pairs
+        if "quantity" not in row and not parse_amount(row["amount"], options.decimals).minor
     }
     if len(zeros) == len(rows):
         text = "all amounts round to zero; give their scale with units, or name a token with more "
@@ -97,6 +103,8 @@ class _Reader:
         """The first error for each text that is no readable deadline."""
         self._sides: Final = Sides(found, options)
         refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
+        # A column of directions that decides nothing counts as unread, so the user is asked about
+        # it.
         if (
             "side" in found.headers
             and not self._sides.has_sides
@@ -118,6 +126,7 @@ class _Reader:
             self._options.doubt(self._price_doubt, f"{PRICES}; for example", units=units)
 
     def row(self, record: Record) -> dict[str, Any]:
+        """Convert a record to a row of the workload. Raises ``FileError``."""
         row = self._when(record) | self._what(record)
         reference = record.cells.get("reference")
         row["reference"] = reference.text if reference else f"line {record.line}"
@@ -152,13 +161,14 @@ class _Reader:
         return {"deadline": _shown(clock), "deadline_date": self._moved(day)}
 
     def _when(self, record: Record) -> dict[str, Any]:
+        """A row's time, and its date and settlement date if it has them."""
         cells, times = record.cells, self._times
         stated, due = (
-            times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
+            times.day(cells[key]) if key in cells else None for key in ("date", "settlement_date")
         )
         day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
-        for each in filter(None, (day, stated, due)):
-            self._options.require_near(each, record.line)
+        for date in filter(None, (day, stated, due)):
+            self._options.require_near(date, record.line)
         if day and min(stated or day, due or day) < day:
             key = "settlement_date" if due and due < day else "date"
             self._earlier.setdefault(key, []).append(record.line)
@@ -170,7 +180,8 @@ class _Reader:
         when: dict[str, Any] = {"time": _shown(clock)}
         if day is not None:
             when["date"] = day
-            due = due or (stated if times.had_date else None)  # an evening's next business day
+            # A row that is sent in the evening may state the next business day as its date.
+            due = due or (stated if times.had_date else None)
             if due and due > day:
                 when["settlement_date"] = self._moved(due)
                 if when["settlement_date"] != due:
@@ -210,15 +221,17 @@ class _Reader:
         record = for_securities(record)
         what: dict[str, Any] = {"quantity": money(found, record, options, "quantity", series)}
         _check_positive(what["quantity"], cells["quantity"], options)
-        own = options.currencies.get(series, "")
+        series_currency = options.currencies.get(series, "")
         if "amount" in cells:
-            cash = money(found, record, options, "amount", code, own)
+            cash = money(found, record, options, "amount", code, series_currency)
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
-                self._check_quantity(what, own, record)
+                self._check_quantity(what, series_currency, record)
         elif "price" in cells:
-            if code not in ("", own):
-                raise FileError(f"the row is in {code}, but {series} is in {own}", record.line)
+            if code not in ("", series_currency):
+                raise FileError(
+                    f"the row is in {code}, but {series} is in {series_currency}", record.line
+                )
             what |= self._price(cells["price"], series)
         return what
 
@@ -229,8 +242,10 @@ class _Reader:
         _check_positive(quantity, record.cells["quantity"], options)
         what = {"quantity": quantity}
         if "amount" in record.cells:
-            own = options.currencies[series]
-            cash = money(self._found, for_cash(record, options), options, "amount", code, own)
+            series_currency = options.currencies[series]
+            cash = money(
+                self._found, for_cash(record, options), options, "amount", code, series_currency
+            )
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
         elif "price" in record.cells:
@@ -241,7 +256,7 @@ class _Reader:
 
     def _asset(self, record: Record) -> tuple[str, str]:
         """A row's series and currency; each is empty if the row doesn't name it."""
-        cells = {it: record.cells[it] for it in names.ASSET_KEYS if it in record.cells}
+        cells = {field: record.cells[field] for field in names.ASSET_KEYS if field in record.cells}
         key = tuple(cell.value for cell in cells.values())
         if key not in self._assets:
             self._assets[key] = names.series_and_currency(cells, record.line, self._options)
@@ -254,6 +269,7 @@ class _Reader:
         if cash.asset != currency or "quantity" in self._options.units:
             return
         if cash.minor > 5 * face.minor > 0:
+            # Suggest the power of ten that is nearest to the ratio of cost to quantity.
             scale = 10 ** (Decimal(3 * cash.minor) / face.minor).adjusted()
             text = (
                 f"the trade costs {cash.minor // face.minor:,} times its quantity, which is read "
@@ -270,7 +286,7 @@ class _Reader:
         unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
         counted = options.units.get("quantity", "")
         factor = factor_of(unit, counted) or factor_of(header, counted)
-        kinds = [it for it in ("clean", "dirty") if it in f"{unit} {header}"]
+        kinds = [kind for kind in ("clean", "dirty") if kind in f"{unit} {header}"]
         if not kinds and factor and self._directory.series[series].get("instrument") == "bill":
             kinds = ["dirty"]  # no interest accrues
         if len(kinds) != 1:
@@ -294,6 +310,7 @@ class _Reader:
         return {f"{kinds[0]}_price": price * (factor or 1)}
 
     def summarise(self, rows: list[dict[str, Any]]) -> None:
+        """Add the notes and warnings about the whole log to the file's summary."""
         summary, headers = self._options.summary, self._found.headers
         if self._times.has_dates_only:
             summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
@@ -311,7 +328,7 @@ class _Reader:
         if self._sides.direction:
             summary.note(self._sides.direction)
         first, last = (
-            pick((str(it.get("date", "")), it["time"]) for it in rows) for pick in (min, max)
+            pick((str(row.get("date", "")), row["time"]) for row in rows) for pick in (min, max)
         )
         summary.note(f"from {' '.join(first).strip()} to {' '.join(last).strip()}")
         self._times.warn_of_shifts()

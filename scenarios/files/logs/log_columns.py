@@ -1,4 +1,8 @@
-"""Finds the table of a log of payments and trades, and the meaning of its columns."""
+"""Describes the columns that a log of payments and trades may have, and finds them in a file.
+
+``COLUMNS`` lists the headers by which each field is recognised; the manual is generated from its
+descriptions. ``log.py`` calls ``read_table``, and converts the records.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,7 @@ SIZE: Final = 20
 
 
 def _named(*stems: str) -> tuple[str, ...]:
+    """The headers of a column of parties: each stem alone, and followed by "id", "name" etc."""
     ends = ("", " id", " name", " bic", " lei", " bank", " participant", " account")
     return tuple(stem + end for stem in stems for end in ends)
 
@@ -140,8 +145,11 @@ def _with_weights(column: Column, options: Reading) -> Column:
 
 
 def _take_numbered_reference(header: Header, options: Reading) -> None:
-    """Read a column such as "Ref No." as the reference. Earlier releases asked about it, so an
-    answer that leaves it out stays valid, as does the warning of schema 1."""
+    """Read a column such as "Ref No." as the reference, unless an option leaves it out.
+
+    Earlier releases asked about such a column, and their answers stay valid. Under schema 1, the
+    column stays unread with a warning.
+    """
     if options.ignores_rest or not options.is_strict:
         return
     for number, cell in enumerate(header.title):
@@ -156,11 +164,18 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
     option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
     mapped = options.columns
     pairs = [(side, trader) for side in SIDES for trader in ("buyer", "seller")]
+    # Side ("from" or "to") -> the trader ("buyer" or "seller") whose column it shares.
     shared = {
-        s: t for s, t in pairs if s in mapped and same(str(mapped[s]), str(mapped.get(t, "")))
+        side: trader
+        for side, trader in pairs
+        if side in mapped and same(str(mapped[side]), str(mapped.get(trader, "")))
     }
-    once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
-    columns = tuple(_with_weights(it, options) for it in COLUMNS) if options.metals else COLUMNS
+    once = replace(
+        options, columns={key: header for key, header in mapped.items() if key not in shared}
+    )
+    columns = (
+        tuple(_with_weights(column, options) for column in COLUMNS) if options.metals else COLUMNS
+    )
     header = find(sheets, columns, once)
     keys = {key: n for n, (key, _) in header.places.items()}
     dates = keys.get("date", keys.get("settlement_date"))
@@ -172,7 +187,9 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
         if both := [key for key in ("amount", "side") if key in mapped]:
             text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"
             raise FileError(text, remedy=Remedy.STATED)
-        once = replace(once, units={k: it for k, it in once.units.items() if k != "amount"})
+        once = replace(
+            once, units={key: unit for key, unit in once.units.items() if key != "amount"}
+        )
     found = by_way(table.read(header, columns, once, size=SIZE), options)
     headers = found.headers
     for side, trader in pairs:

@@ -1,6 +1,8 @@
-"""Finds the column of a log that gives the deadlines of its queued payments.
+"""Reads the deadlines in a log of payments: the times at which queued payments expire.
 
-No header has this meaning by itself, since a log that ignores such a column must keep its result.
+A column is read as the deadline only if an option says so, as in ``meanings = { Cutoff = "deadline"
+}``. A header alone gives only a hint, since a scenario that ignores such a column must keep its
+result.
 """
 
 from __future__ import annotations
@@ -24,14 +26,18 @@ def deadline_of(record: Record, options: Reading) -> CellEntry | None:
     cell = record.cells.get("deadline")
     if cell is not None and cell.text in options.names:
         cell = CellEntry(options.names[cell.text], cell.line, cell.column)
+    # A text such as "00:00" also looks like a placeholder, but is a time.
     if cell is None or ("0" not in cell.text and is_placeholder(cell.text)):
         return None
     return cell
 
 
 def question_deadlines(errors: dict[str, FileError], table: Table) -> None:
-    """Raises ``OptionNeeded`` for the ``errors`` in deadlines, given by their cells' texts. Leaving
-    their rows out, which is the advice for other unreadable cells, would lose the payments too."""
+    """Raises ``OptionNeeded`` if any deadline was unreadable; ``errors`` has them by the cells'
+    texts.
+
+    The usual advice for unreadable cells, to skip their rows, would lose the payments too.
+    """
     if not errors:
         return
     first = next(iter(errors.values()))

@@ -1,6 +1,8 @@
 """Decides which party of a log's row pays or delivers, and adds the parties that are new.
 
-The columns of payer and payee must use the same kind of name, such as BICs.
+The direction follows from the headers (Payer, Seller), from the amount's sign, or from the row's
+*side*: a cell such as "debit" or "buy". The columns of payer and payee must use the same kind of
+name, such as BICs.
 """
 
 from __future__ import annotations
@@ -27,13 +29,17 @@ _OF_PAYMENTS: Final = {
     **dict.fromkeys(("c", "cr", "credit", "crdt", "in"), False),
 }
 _GIVES: Final = _OF_TRADES | _OF_PAYMENTS
-"""Whether ``from`` pays or delivers, by side. In a trade, a debit may be that of either leg."""
+"""Maps the word for a side to whether the party ``from`` pays or delivers. ``_OF_TRADES`` lacks
+"debit" and "credit", which in a trade may refer to the cash or to the securities."""
 
 
 def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
-    """Add each unknown name as a party with the default role, and two empty accounts. Without
-    ``defaults.role``, the workload's validation reports the names instead. Return the ids for
-    the names that the workload would not find in genesis, such as those of nodes."""
+    """Match the names in a log to parties and accounts, and add the unknown ones.
+
+    A new party gets the role in ``defaults.role`` and two empty accounts. Without that option, the
+    workload's validation reports the name. Return name -> id for the names that the workload could
+    not resolve by itself, such as those of nodes.
+    """
     directory, role, created = options.directory, options.defaults.get("role"), []
     before, ids = directory.ledger_names(), {}
     _question_namesakes(named, options)
@@ -41,7 +47,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
         is_account = name in directory.accounts and name not in directory.parties
         if id_ := (not is_account and directory.party(name)) or directory.known_account(name):
             ids[name] = id_
-        elif role and all(it in directory.parties for it in before.equal(name)):
+        elif role and all(party in directory.parties for party in before.equal(name)):
             ids[name] = id_ = directory.add_party(name, role)
             created.append(id_)
             for option, usual in (("cash", "cash"), ("securities", "bonds")):
@@ -92,8 +98,10 @@ class Sides:
         self._found: Final = found
         self._options: Final = options
         self.has_sides: Final = self._check_sides()
-        has_buys = any(it.value in ("B", "b") for it in found.column("side"))
-        self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})  # sent, Soll
+        has_buys = any(cell.value in ("B", "b") for cell in found.column("side"))
+        # "S" means "sent" or the German "Soll" (debit), unless a "B" for "buy" shows that it is
+        # "sell".
+        self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})
         self.direction = ""
         """A note on the way in which securities go, if only the headers show it."""
 
@@ -173,10 +181,12 @@ class Sides:
         self, cell: CellEntry, known: dict[str, bool], *, has_securities: bool
     ) -> OptionNeeded:
         """The question about the unknown sides of all rows with securities, or of all others."""
-        rows = (it.cells for it in self._found.records if "side" in it.cells)
-        cells = [it["side"] for it in rows if ("quantity" in it) == has_securities]
-        labels = {str(it.value): it for it in cells}
-        unknown = [label for label, it in labels.items() if self._side(it, known) not in known]
+        rows = (record.cells for record in self._found.records if "side" in record.cells)
+        cells = [row["side"] for row in rows if ("quantity" in row) == has_securities]
+        labels = {str(entry.value): entry for entry in cells}
+        unknown = [
+            label for label, entry in labels.items() if self._side(entry, known) not in known
+        ]
         party = quoted(self._found.headers.get("from", "from"))
         text = f'unknown sides; answer "debit" where {party} pays, and "credit" where it is paid'
         if has_securities:
@@ -186,7 +196,9 @@ class Sides:
             text, cell.line, cell.column, names=dict.fromkeys(unknown[:20], OPEN)
         )
         question.details = [
-            commonest(self._found.headers.get("side", "side"), (str(it.value) for it in cells))
+            commonest(
+                self._found.headers.get("side", "side"), (str(entry.value) for entry in cells)
+            )
         ]
         question.examples = [{"names": dict.fromkeys(unknown, "deliver")}]
         return question
@@ -194,4 +206,6 @@ class Sides:
     def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
         """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
         mapped, headers = self._options.columns, self._found.headers
-        return {key: mapped.get(it, headers.get(it, it)) for key, it in sides.items()}
+        return {
+            key: mapped.get(source, headers.get(source, source)) for key, source in sides.items()
+        }

@@ -24,10 +24,11 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     repeats = list(_repeats(rows, table))
     cause = "rows that equal an earlier row, reference included, are sent again: "
     referenced = {line for _, line, _ in repeats}
-    if copies := [it for it in copied_runs(rows, table, "from") if it[1] not in referenced]:
-        repeats = sorted(repeats + copies, key=lambda it: it[1])
+    # Each repeat is (row, its line, the line of the original).
+    if copies := [copy for copy in copied_runs(rows, table, "from") if copy[1] not in referenced]:
+        repeats = sorted(repeats + copies, key=lambda repeat: repeat[1])
         cause = "a run of rows repeats earlier rows, as if exports overlap, and is sent again: "
-    repeats = [it for it in repeats if options.lines.get(str(it[1])) != "record"]
+    repeats = [repeat for repeat in repeats if options.lines.get(str(repeat[1])) != "record"]
     if not repeats:
         return
     totals = Counter[str]()
@@ -66,7 +67,10 @@ def _references(table: Table) -> list[str]:
     tells all the different rows apart."""
     records = table.records
     if "reference" in table.headers:
-        return [it.cells["reference"].text if "reference" in it.cells else "" for it in records]
+        return [
+            record.cells["reference"].text if "reference" in record.cells else ""
+            for record in records
+        ]
     different = len({record.row for record in records}) if table.unread else 0
     for index in table.unread:
         cells = [record.at(index) for record in records]

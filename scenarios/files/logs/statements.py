@@ -1,4 +1,9 @@
-"""Reads the direction of payments from a statement: signed amounts, or a column for each way."""
+"""Reads the direction of payments from a log that is laid out like a bank statement.
+
+The party ``from`` is then the statement's own account. The direction lies in the sign of the
+amount, whose meaning the option ``negative`` gives, or in which of the columns ``paid`` and
+``received`` (the two *ways*) is filled.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import NIL, CellEntry, Record, Table
 
 WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
-"""The side that each column of amounts stands for: in a payment, and in a trade."""
+"""For each column of amounts, the side of ``from`` (in a payment, in a trade)."""
 
 
 def by_way(found: Table, options: Reading) -> Table:
@@ -22,11 +27,13 @@ def by_way(found: Table, options: Reading) -> Table:
     keys = [key for key in WAYS if key in found.headers]
     if not keys:
         return found
-    units = {unit_of(it) if is_unit(it := found.units.get(key, "")) else None for key in keys}
+    stated_units = (found.units.get(key, "") for key in keys)
+    units = {unit_of(text) if is_unit(text) else None for text in stated_units}
     if len(units) > 1 and "amount" not in options.units:
         raise OptionNeeded("the columns of amounts differ in their units", units={"amount": OPEN})
-    for key in keys if options.negative else ():
-        _refuse_reversal(found, key)
+    if options.negative:
+        for key in keys:
+            _refuse_reversal(found, key)
     records = []
     for record in found.records:
         ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
@@ -77,8 +84,8 @@ def check_signs(found: Table, options: Reading) -> None:
     reverse parties that already stand in the direction of the money."""
     if options.negative is None:
         cells = found.column("amount") + found.column("quantity")
-        marked = (it for it in cells if it.format or str(it.value).strip("0123456789.,"))
-        first = next((it for it in marked if _sign(found, it) == -1), None)
+        marked = (cell for cell in cells if cell.format or str(cell.value).strip("0123456789.,"))
+        first = next((cell for cell in marked if _sign(found, cell) == -1), None)
         if first and options.unreadable and not options.is_strict:
             options.summary.warn(f"rows with negative amounts are skipped; to read them, {SIGNS}")
         elif first:
@@ -86,11 +93,17 @@ def check_signs(found: Table, options: Reading) -> None:
                 f"{first.value} is shown as negative; say what the sign means", first
             )
     elif options.negative != IGNORE:
-        rows = [it for it in found.records if "amount" in it.cells]
+        rows = [record for record in found.records if "amount" in record.cells]
+        # For each row, the party that would be the statement's own account. If one party fills this
+        # part from both columns, the columns already give the direction.
         owners = {
             (key, cell.value)
-            for it in rows
-            if (cell := it.cells.get(key := "from" if is_debit(found, it, options) else "to"))
+            for record in rows
+            if (
+                cell := record.cells.get(
+                    key := "from" if is_debit(found, record, options) else "to"
+                )
+            )
             and cell.line
         }
         if len(owners) == 2 and len(names := {name for _, name in owners}) == 1:

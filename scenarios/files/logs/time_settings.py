@@ -1,4 +1,9 @@
-"""The errors in a log's times, and the settings that are tried before one is proposed."""
+"""Explains why a log's times can't be read, and suggests an option that makes them readable.
+
+A *setting* is such an option, like ``time_format = "unix"`` or ``timezone = "Asia/Karachi"``.
+``clock_times.py`` passes in a function ``works`` that tries a setting on the whole table, so only
+one that helps is suggested.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +23,7 @@ from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import Shift
 
 Settings = Iterator[tuple[str, dict[str, Any]]]
+"""Candidate settings, each with the clause that introduces it in a message."""
 
 _BY_DIGITS: Final = {6: "%H%M%S", 10: "unix", 13: "unix-ms", 14: "%Y%m%d%H%M%S", 16: "unix-us"}
 """The likely format of a numeric time, by its number of digits."""
@@ -78,7 +84,8 @@ def advised(
 
 
 class OutOfSeason(Struct, frozen=True):
-    """The first use of an abbreviation that is not in force, and the lines of all such uses."""
+    """The times with a zone's abbreviation of the wrong season, such as CET in July: the first such
+    cell with its day and zone, and the lines of all."""
 
     cell: CellEntry
     day: date
@@ -121,7 +128,9 @@ def _zone_settings(
     """The options for a log with the unknown zone ``name`` in a ``column``, counted from 1."""
     if market is None:
         called = zones_called(name, year)
-        for zone in [it for it in called if is_home_zone(it, table.codes)] or called:
+        for zone in [
+            candidate for candidate in called if is_home_zone(candidate, table.codes)
+        ] or called:
             yield "name the market's zone; for example", {"timezone": zone}
     elif not is_home_zone(str(market), table.codes):
         for zone in zones_called(name, year):

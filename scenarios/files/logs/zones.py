@@ -1,4 +1,8 @@
-"""Finds the time zone that a name, an offset or an abbreviation means."""
+"""Finds the time zone that a name, an offset or an abbreviation in a log means.
+
+Abbreviations such as CST have several meanings, so most are understood only if they belong to
+``market``, the time zone of the simulated market.
+"""
 
 from __future__ import annotations
 
@@ -27,9 +31,9 @@ def zone_of(name: str) -> tzinfo | None:
     """The time zone for an IANA name, a UTC offset or an abbreviation; None if it is unknown."""
     if name.upper() in _HOURS:
         return timezone(timedelta(hours=_HOURS[name.upper()]))
-    if found := _OFFSET.fullmatch(name):
-        offset = timedelta(hours=int(found[2]), minutes=int(found[3] or 0))
-        return timezone(-offset if found[1] == "-" else offset)
+    if match := _OFFSET.fullmatch(name):
+        offset = timedelta(hours=int(match[2]), minutes=int(match[3] or 0))
+        return timezone(-offset if match[1] == "-" else offset)
     try:
         return ZoneInfo(name) if "/" in name else None
     except (ZoneInfoNotFoundError, ValueError, OSError):
@@ -59,7 +63,9 @@ def _offset_at(moment: datetime) -> tzinfo:
 @lru_cache(maxsize=16)
 def _by_season(market: tzinfo, year: int) -> dict[str, tzinfo]:
     """A zone's abbreviations in the time zone database."""
-    return {str(it.tzname()).casefold(): _offset_at(it) for it in _seasons(market, year)}
+    return {
+        str(moment.tzname()).casefold(): _offset_at(moment) for moment in _seasons(market, year)
+    }
 
 
 @lru_cache(maxsize=16)
@@ -96,13 +102,13 @@ def is_home_zone(key: str, codes: Codes) -> bool:
 def is_out_of_season(name: str, market: tzinfo, day: date) -> bool:
     """Whether ``name`` is an abbreviation of the market's zone that is not in force on ``day``."""
     if zone_of(name):  # an offset or UTC is never out of season, and needs no further data
-        own = _by_season(market, day.year).get(name.casefold()) if name.isalpha() else None
+        meant = _by_season(market, day.year).get(name.casefold()) if name.isalpha() else None
     else:
-        own = abbreviated(name, market, day.year)
-    if own is None or own == market:
+        meant = abbreviated(name, market, day.year)
+    if meant is None or meant == market:
         return False
     # On the day on which the clocks change, both abbreviations are in force.
-    return own.utcoffset(None) not in offsets_on(day, market)
+    return meant.utcoffset(None) not in offsets_on(day, market)
 
 
 def offsets_on(day: date, market: tzinfo) -> set[timedelta | None]:

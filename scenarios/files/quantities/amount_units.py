@@ -1,9 +1,11 @@
-"""Finds the currency and the scale of an amount.
+"""Finds the currency and the *scale* (a multiplier such as "million") of an amount in a data file.
 
-The scale and the currency are each taken from the first place that states one: the cell, a unit
-column, the scenario's ``units``, the header, a title or note, a workbook's number format. If none
-does, an amount is in major units of the default currency. Places that contradict each other are
-refused.
+Each is taken from the first place that states one: the cell, a unit column, the option ``units``,
+the header, a title or note, a workbook's number format. If none does, an amount is in major units
+of the default currency. Places that contradict each other are refused.
+
+The list ``places`` has the units of the cell, the unit column, the option (if it is set) and the
+header, in that order.
 """
 
 from __future__ import annotations
@@ -57,7 +59,12 @@ _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
 def asset_and_scale(
     found: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
 ) -> tuple[str, int | None]:
-    """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
+    """Determine the asset and the scale (None if unstated) of the amount in a record's field
+    ``key``.
+
+    ``beside`` is the text beside the number in its cell, and ``asset`` the one that the row names,
+    if any. A non-empty ``default`` replaces the scenario's home currency.
+    """
     cell, currencies = record.cells[key], options.currencies
     is_bare = not (beside or cell.format or "unit" in record.cells)
     if is_bare and (settled := found.settled.get((key, asset, default))):
@@ -66,46 +73,59 @@ def asset_and_scale(
     places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
         places[0] = _credit_or_crore(cell, key, places, options)
-    own = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
+    row_currency = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
     usual = default or currencies[""]
     named = next((place.currency for place in places if place.currency), ())
-    if not own and (foreign := foreign_currency(found, key, beside, places, options)):
+    if not row_currency and (foreign := foreign_currency(found, key, beside, places, options)):
         named = (foreign,)
-    named = next((it.currency for it in places if it.currency and {*it.currency} < {*named}), named)
-    if named and own and own not in named:
+    # A later place may narrow a shared sign down, as "CAD" in the header does a cell's "$".
+    named = next(
+        (place.currency for place in places if place.currency and {*place.currency} < {*named}),
+        named,
+    )
+    if named and row_currency and row_currency not in named:
         raise FileError(
-            f"the amount is in {named[0]}, but its row's currency is {own}", cell.line, cell.column
+            f"the amount is in {named[0]}, but its row's currency is {row_currency}",
+            cell.line,
+            cell.column,
         )
+    # The word "units" in the option turns off the currencies of titles and number formats.
     is_declined = "units" in options.units.get(key, "").split()
     if not named and not is_declined:
-        named = title_currency(found, key, own, usual, asks=key not in options.units)
+        named = title_currency(found, key, row_currency, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
     scale = title_scale(found, key, options) if scale is None else scale
+    # The text that gave this row a scale of its own, if any.
     mark = "" if places[1].scale is None else record.cells["unit"].text
     mark = mark if places[0].scale is None else beside
     if cell.format and not is_declined:
-        shown = _format_unit(found, cell, key, (own,) if own else named, options)
+        shown = _format_unit(found, cell, key, (row_currency,) if row_currency else named, options)
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
     if not any(place.currency for place in places):
-        named = header_currency(found, key, (own,) if own else named, asset, options)
+        named = header_currency(
+            found, key, (row_currency,) if row_currency else named, asset, options
+        )
     meant = asset or usual
     if named and not asset:
         meant = currency_of_amount(named, beside, key, default, options)
     if not any(place.currency for place in places):
-        doubt_last_letter(found, key, own or meant, options)
+        doubt_last_letter(found, key, row_currency or meant, options)
     if scale:
-        scale = _overruled_scale(found, key, mark, own or meant, places, options) or scale
-    _note(options, key, scale, mark, "" if named or own else meant)
+        scale = _overruled_scale(found, key, mark, row_currency or meant, places, options) or scale
+    _note(options, key, scale, mark, "" if named or row_currency else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
     return meant, scale
 
 
 def _cell_unit(found: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
-    """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
-    every cell has it; only then can ``units`` say what it means."""
+    """The unit written ``beside`` a number.
+
+    An unknown word, such as "Tk.", may stand for a minus in some rows. The option ``units`` can
+    therefore say what it means only if every cell has it.
+    """
     is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
     is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, found.codes)  # K, the kyat
     if is_stated and (is_sign_or_scale or not is_unit(beside)):
@@ -152,7 +172,7 @@ def _credit_or_crore(
     cell: CellEntry, key: str, places: list[MoneyUnit], options: Reading
 ) -> MoneyUnit:
     """The unit of a cell marked "CR", which may mean crores or, on a bank statement, a credit."""
-    if any(it.scale is not None for it in places[1:]):
+    if any(place.scale is not None for place in places[1:]):
         return MoneyUnit(None, places[0].currency)
     cause, question = '"cr" may mean crores or a credit', 'for crores write "crore"; for a credit'
     if re.search(r"CR|[.,]\d\d(?!\d)", str(cell.value)):  # as in a statement
@@ -263,11 +283,11 @@ def _row_unit(found: Table, record: Record) -> MoneyUnit:
 def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
     """The units stated for a column: first by the options, then by its header."""
     header, unit = found.headers.get(key, ""), found.units.get(key, "")
-    own, is_clear = _header_unit(with_codes(header, found.codes), found.codes)
-    is_credit = "cr" in words(header).split() and not own.currency  # or crores
-    if not is_clear and not own.currency:  # a shared sign leaves only the currency open
+    in_header, is_clear = _header_unit(with_codes(header, found.codes), found.codes)
+    is_credit = "cr" in words(header).split() and not in_header.currency  # or crores
+    if not is_clear and not in_header.currency:  # a shared sign leaves only the currency open
         sign, users = local_sign(header, found.codes)
-        if own.scale is None or found.codes.issuperset(users):
+        if in_header.scale is None or found.codes.issuperset(users):
             _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
     if key not in options.units:
         if is_credit:
@@ -282,13 +302,17 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
                 question.examples = [{"units": {key: "ones"}}]
             raise question
         return [_parsed(unit, found.codes)]
-    named = [it for it in options.units[key].split() if it not in options.decimals]
-    factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value
-    stated = _parsed(" ".join(it for it in named if it not in factors), found.codes)
+    named = [word for word in options.units[key].split() if word not in options.decimals]
+    factors = [
+        word for word in named if re.fullmatch("[1-9][0-9]{0,12}", word)
+    ]  # one bond's face value
+    stated = _parsed(" ".join(word for word in named if word not in factors), found.codes)
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
-    other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
-    other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
+    other_scale = None not in (stated.scale, in_header.scale) and stated.scale != in_header.scale
+    other_currency = (
+        stated.currency and in_header.currency and not {*stated.currency} & {*in_header.currency}
+    )
     # The option may overrule a header with a local sign, as it may a cell with one.
     _, is_binding = _header_unit(header, found.codes)
     is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, found.codes)
@@ -297,10 +321,10 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,
         )
-    if not is_clear and stated.currency and stated.scale is None and own.scale is None:
+    if not is_clear and stated.currency and stated.scale is None and in_header.scale is None:
         cause = f'the unit in "{header}" is unclear, and units.{key} names no scale'
         options.summary.warn(f'{cause}; add "thousand", "million", "billion" or "ones" to it')
-    return [stated, own]
+    return [stated, in_header]
 
 
 @lru_cache(maxsize=32)
@@ -308,7 +332,7 @@ def _header_unit(header: str, codes: Codes) -> tuple[MoneyUnit, bool]:
     """Parse the unit in a header; also return whether it is unambiguous."""
     inside = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
     named = [word for word in words(header).split() if word not in _NEUTRAL]
-    doubts = (it in inside or re.fullmatch("10+", it) for it in named if it not in MONEY)
+    doubts = (word in inside or re.fullmatch("10+", word) for word in named if word not in MONEY)
     try:
         return unit_of(" ".join(word for word in named if word in MONEY), codes), not any(doubts)
     except ValueError:

@@ -1,4 +1,9 @@
-"""Converts cells to amounts of money and face values, in the units that ``amount_units`` finds."""
+"""Converts the cells of a data file to amounts of money, or to face values of securities.
+
+The result is in *scenario notation*, the way a scenario file writes amounts: the cell "1.5" under
+the header "EUR million" becomes "1500000.00 EUR". ``amount_units`` finds the currency and the
+scale. A cell may also be in scenario notation already.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +64,7 @@ def money(
     """
     cell = record.required(key)
     text = None if asset else in_notation(cell, options)
-    # Most cells have two decimals, which can't mislead.
+    # Scenario notation with exactly two decimals, the usual case, has only one reading.
     if text is not None and str(cell.value).partition(" ")[0][-3:-2] != ".":
         text = text if _keeps_notation(found, cell, options) else None
     if text is None:
@@ -76,7 +81,8 @@ def money(
 
 
 def _keeps_notation(found: Table, cell: CellEntry, options: Reading) -> bool:
-    """Whether a cell that looks like scenario notation is read so; notes if that may mislead."""
+    """Whether a cell that looks like scenario notation is to be read as such. If that reading may
+    surprise the user, the summary's ``amount_doubt`` says so."""
     number, *_, asset = cell.text.split()
     is_series = asset in options.series_places
     if decimal_mark(number) == "?" and cell.column and not is_series:
@@ -132,21 +138,26 @@ def in_notation(cell: CellEntry, options: Reading) -> str | None:
 
 def states_unit(found: Table, key: str) -> bool:
     """Whether a header, title, option or cell gives a column's scale or currency."""
-    told = titles(found.remarks, found.codes)
+    in_titles = titles(found.remarks, found.codes)
     in_cells = any(
-        re.search(r"[^\d\s.,'eE+-]", str(it.value))
-        or format_text(it.format, Decimal(1))
-        or DIVISION.search(it.format)
-        for it in found.column(key)
+        re.search(r"[^\d\s.,'eE+-]", str(cell.value))
+        or format_text(cell.format, Decimal(1))
+        or DIVISION.search(cell.format)
+        for cell in found.column(key)
     )
     return bool(
-        key in found.units or "unit" in found.headers or told.scales or told.currencies or in_cells
+        key in found.units
+        or "unit" in found.headers
+        or in_titles.scales
+        or in_titles.currencies
+        or in_cells
     )
 
 
 def _converted(
     found: Table, record: Record, options: Reading, key: str, asset: str, default: str
 ) -> str:
+    """Apply the scale, sign and rounding to a cell's number; return it in scenario notation."""
     cell, currencies, tokens = record.cells[key], options.currencies, options.decimals
     if asset not in currencies and asset.upper() in CURRENCIES:
         asset = asset.upper()
@@ -161,8 +172,11 @@ def _converted(
             raise FileError(text, cell.line, cell.column)
         asset, beside = asset or beside, ""
     in_column = asset
-    asset = asset or next((it for it in options.units.get(key, "").split() if it in tokens), "")
+    asset = asset or next(
+        (word for word in options.units.get(key, "").split() if word in tokens), ""
+    )
     asset, scale = asset_and_scale(found, record, options, key, beside, asset, default)
+    # With `genesis.rules_version = 1`, every asset has two decimals, like PKR.
     currency = "PKR" if options.first_rules else currencies.get(asset)
     decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
     if not options.first_rules:

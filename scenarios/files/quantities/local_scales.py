@@ -1,4 +1,8 @@
-"""Recognises scales that a currency's country writes in another way than English does."""
+"""Recognises scales (thousands, millions, …) that a currency's country abbreviates unlike English.
+
+"Rp 5 M" is five billion rupiah, and not five million. The readers of amounts use this module to
+warn of such texts.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,7 @@ class LocalMeaning(NamedTuple):
 CHILEAN_THOUSANDS: Final = LocalMeaning("M$", 1000)
 """Chile writes M$ for thousands of pesos and MM$ for millions, which the CLDR doesn't record."""
 _LARGE_MARKETS: Final = frozenset(("BR", "DE", "ES", "FR", "ID", "IT", "NL", "PL", "SE", "TR"))
+"""The countries whose words for scales are recognised in titles, whatever the currencies are."""
 
 
 @lru_cache(maxsize=256)

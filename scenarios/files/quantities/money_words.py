@@ -1,7 +1,10 @@
-"""Parses the scale and currency of an amount: in a scenario, a cell, a header or a title.
+"""Parses the currency and *scale* (multiplier) in a text such as "Rs. in million" or "EURm".
 
-``with_codes`` finds currency signs while the text still has its punctuation, and ``unit_of`` reads
-the resulting words.
+The text may come from a scenario, a cell, a header or a title. ``with_codes`` replaces currency
+signs while the text still has its punctuation, and ``unit_of`` reads the resulting words.
+``titles`` searches whole sentences for units.
+
+The *users* of a sign are the currencies that it may mean. ``codes`` are the scenario's currencies.
 """
 
 from __future__ import annotations
@@ -73,8 +76,12 @@ USUAL_CURRENCIES: Final = frozenset(code for word in _SHARED for code in CURRENC
 
 _COMMON: Final = ("pkr", "usd", "eur", "gbp", "chf", "jpy", "inr", "aed", "sek", "nok", "dkk", "rs")
 _JOINED: Final = {
-    **{f"{code}{it}": (code, it) for code in _COMMON for it in ("m", "mn", "mm", "bn", "k", "000")},
-    **{f"{it}{code}": (code, it) for code in _COMMON[:-1] for it in ("m", "k")},
+    **{
+        f"{code}{suffix}": (code, suffix)
+        for code in _COMMON
+        for suffix in ("m", "mn", "mm", "bn", "k", "000")
+    },
+    **{f"{prefix}{code}": (code, prefix) for code in _COMMON[:-1] for prefix in ("m", "k")},
     "teur": ("eur", "k"),
     "us": ("usd",),
 }
@@ -96,7 +103,7 @@ class MoneyUnit(msgspec.Struct, frozen=True):
 def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
     """Parse a unit such as "Rs. in million", which may have the signs of the currencies ``codes``.
     Raises ``ValueError`` with the cause."""
-    parts = [part for it in words(text).split() for part in _JOINED.get(it, (it,))]
+    parts = [part for token in words(text).split() for part in _JOINED.get(token, (token,))]
     needs_signs = any(part in _SHARED or part not in MONEY for part in parts)
     signs = _users_by_sign(codes) if needs_signs else {}
     # A sign may have several words, as "R$" and "F CFA" do.
@@ -106,7 +113,7 @@ def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
     currency: tuple[str, ...] = ()
     scales: list[int] = []
     previous = ""
-    for word in (it for it in named if it != "of"):
+    for word in (token for token in named if token != "of"):
         if word in SCALES or re.fullmatch("10{1,12}", word):
             scale = SCALES[word] if word in SCALES else int(word)
             if scale != MINOR and _COMPOUND.fullmatch(f"{previous} {word}"):
@@ -133,12 +140,14 @@ def _users_by_sign(codes: Codes) -> dict[str, list[str]]:
     """The currencies among ``codes`` that use each sign, beyond those in ``CURRENCY_WORDS``."""
     users: dict[str, list[str]] = {}
     for code in sorted(codes):
-        for sign in {words(it) for it in signs_of(code)} - {""}:
+        for sign in {words(text) for text in signs_of(code)} - {""}:
             is_free = sign in _SHARED or sign not in MONEY
             if is_free and code not in CURRENCY_WORDS.get(sign, ()):
                 users.setdefault(sign, []).append(code)
     for sign, sharing in users.items():  # C$ is the córdoba before it is the Canadian dollar
-        official = [it for it in sharing if sign not in map(words, CUSTOMARY.get(it, "").split())]
+        official = [
+            code for code in sharing if sign not in map(words, CUSTOMARY.get(code, "").split())
+        ]
         users[sign] = official or sharing
     return users
 
@@ -163,22 +172,22 @@ def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Matc
     """Yield each sign in a text that ``CURRENCY_WORDS`` lacks, with the currencies that use it."""
     said = words(text).split()
     has_currency = "C" in _classified(text)[1]
-    for found in _SIGN.finditer(text):
-        sign, key = found[0], words(found[0])
-        before, after = text[: found.start()], text[found.end() :]
+    for match in _SIGN.finditer(text):
+        sign, key = match[0], words(match[0])
+        before, after = text[: match.start()], text[match.end() :]
         is_known = MONEY.issuperset(key.split())
         users: list[str] = []
         if "/" in sign:
             # "S/ IVA" (without tax) and "B/F" (brought forward) are abbreviations.
             if not after.lstrip()[:1].isalpha() or words(after).split()[0] in MONEY:
                 users = currencies_with_sign(sign)
-        elif found["symbol"] and not is_known:
+        elif match["symbol"] and not is_known:
             users = _users_by_sign(codes).get(key) or currencies_with_sign(sign)
             if is_title and not users:
                 users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
         elif has_currency or not _is_place_of_unit(before, sign, after, is_title=is_title):
             continue
-        elif len(key) == 1 and key in SCALES and sum(it in SCALES for it in said) > 1:
+        elif len(key) == 1 and key in SCALES and sum(word in SCALES for word in said) > 1:
             users = [code for code in sorted(codes) if key.upper() in signs_of(code)]  # K'000
         elif not is_known and not (is_title and key in _ALSO_WORDS):
             users = _users_by_sign(codes).get(key, [])
@@ -188,7 +197,7 @@ def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Matc
             if is_title and not users and is_short_unit:  # "(R in millions)" in another market
                 users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
         if users:
-            yield found, users
+            yield match, users
 
 
 def _is_place_of_unit(before: str, word: str, after: str, *, is_title: bool) -> bool:
@@ -271,6 +280,7 @@ _DATE: Final = re.compile(
 )
 _THOUSANDS: Final = re.compile(r"(?i)(\b(?:in|x) ?(?:\S{1,3} )?)1((?:[ ,.']?000)+)(?!\d)")
 _OTHER_UNIT: Final = re.compile(r"[Ss]ow|ai[ow]")
+"""Matches a phrase like "in millions of pesos", in the letters of ``_letter``."""
 _UNKNOWN_SCALE: Final = re.compile(
     r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iC?w$|^w{1,2}o?C$|^Cw$"
 )
@@ -286,51 +296,54 @@ _LEADS: Final = ("in", "en", "x", "currency", "ccy", "unit", "units", "währung"
 def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
     """Find the units that titles and notes give for a whole table.
 
-    Each word becomes a letter (see ``_letter``), so that phrases are patterns of letters. A unit
-    next to a figure, as in "Target (Rs million): 500", is that of the figure, not of the table.
+    Each word is classified as a letter (see ``_letter``), so that regular expressions can match
+    phrases: "Rs in million" becomes "CiS". A unit next to a figure, as in "Target (Rs million):
+    500", is that of the figure, not of the table.
     """
-    found = Titles()
+    units = Titles()
     for row in rows:
         text = unicodedata.normalize("NFKC", row.text)
         text = with_codes(text[:_MAX_SEARCHED], codes, is_title=True) + text[_MAX_SEARCHED:]
         for _, sharing in _signs(text[:_MAX_SEARCHED], codes, is_title=True):
-            found.currencies.setdefault(tuple(sharing), row)
+            units.currencies.setdefault(tuple(sharing), row)
         tokens, letters = _classified(text)
         # The tokens lack the "US" of "US$", which rules out the scenario's other dollars and pesos.
         users = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes
         if _MULTIPLE.search(letters):
-            found.multiple = row
-        if re.search(
-            r"[i(]C?[Nn]S|ioC?N|iC?[Ss]C?\)?n|\?", letters
-        ):  # "in 100 million", a footnote
-            found.unclear = row
+            units.multiple = row
+        # A figure beside a scale may be a factor ("in 100 million") or a footnote's number.
+        if re.search(r"[i(]C?[Nn]S|ioC?N|iC?[Ss]C?\)?n|\?", letters):
+            units.unclear = row
             continue
-        if _UNKNOWN_SCALE.search(letters) or any(it.isalpha() and it > "\xff" for it in text):
-            found.unreadable = found.unreadable or row
+        if _UNKNOWN_SCALE.search(letters) or any(char.isalpha() and char > "\xff" for char in text):
+            units.unreadable = units.unreadable or row
         if _OTHER_UNIT.search(letters):
-            found.unknown = row
-        letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda it: "w" * len(it[0]), letters)
+            units.unknown = row
+        # Blank out each figure with its own unit, and then look for the phrases that state a unit.
+        letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda match: "w" * len(match[0]), letters)
         phrases = (
             r"C+[i(]*[Ss]+|[Ss]+[oi]?C+|i[Ss]+(?![so]?C)|\(S+\)|^S+$|(?<=[i(])C+(?![i(]*[Ss])|^C+$"
         )
         for phrase in re.finditer(phrases, letters):
             named = zip(tokens[phrase.start() : phrase.end()], phrase[0], strict=True)
             try:
-                unit = unit_of(" ".join(token.lower() for token, it in named if it in "CSs"), users)
+                unit = unit_of(
+                    " ".join(token.lower() for token, kind in named if kind in "CSs"), users
+                )
             except ValueError:
-                found.unclear = row
+                units.unclear = row
                 continue
             if unit.scale is not None:
-                found.scales.setdefault(unit.scale, row)
+                units.scales.setdefault(unit.scale, row)
             if unit.currency:
-                found.currencies.setdefault(unit.currency, row)
-        rest = re.sub(phrases, lambda it: "w" * len(it[0]), letters)
+                units.currencies.setdefault(unit.currency, row)
+        rest = re.sub(phrases, lambda match: "w" * len(match[0]), letters)
         for token, letter in zip(tokens, rest, strict=True):
             if letter == "C":
-                found.mentioned.setdefault(CURRENCY_WORDS[token.lower()], row)
+                units.mentioned.setdefault(CURRENCY_WORDS[token.lower()], row)
             elif letter == "S":
-                found.unclear = row
-    return found
+                units.unclear = row
+    return units
 
 
 def suggested_scale(text: str, default: str) -> str:
@@ -373,16 +386,23 @@ def scale_word(scale: int) -> str:
 
 def _classified(text: str) -> tuple[list[str], str]:
     """A title's words, and the letter of each."""
-    text = _THOUSANDS.sub(lambda it: it[1] + " 000" * it[2].count("000"), text)
-    written = (it for it in _TOKEN.findall(_DATE.sub(" the ", text)) if it.lower() not in _FILLERS)
-    tokens = [part for it in written for part in _JOINED.get(it.lower(), (it,))]
+    text = _THOUSANDS.sub(lambda match: match[1] + " 000" * match[2].count("000"), text)
+    written = (
+        token for token in _TOKEN.findall(_DATE.sub(" the ", text)) if token.lower() not in _FILLERS
+    )
+    tokens = [part for token in written for part in _JOINED.get(token.lower(), (token,))]
     return tokens, "".join(map(_letter, tokens))
 
 
 def _letter(token: str) -> str:
-    """Classify a title's word as one letter. C: currency; S: scale; s: a scale that is also an
-    ordinary word; N: figure; n: digit; i: a word that leads to a unit; o: of; a: amounts; t: a word
-    that is no unit; ?: an ambiguous scale; w: any other word."""
+    """Classify a word of a title as one letter, for matching phrases by regular expressions.
+
+    - C: a currency
+    - S: a scale; s: a scale that is also an ordinary word; ?: an ambiguous scale
+    - N: a figure; n: a single digit
+    - i: a word that leads to a unit, such as "in"; o: "of"
+    - a: a word like "amounts"; t: a word that is no unit; w: any other word
+    """
     word = token.lower()
     if word in SCALES and word not in ("cent", "major", "ones", "b"):
         return "s" if word in ("m", "k", "mm", "cr", "mill", "minor", "fils", "lac") else "S"

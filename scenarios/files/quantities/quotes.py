@@ -1,4 +1,7 @@
-"""Reads the unit of a price or a rate, such as "dirty per unit" or "bp"."""
+"""Reads the unit of a price or an interest rate in a data file, such as "dirty per unit" or "bp".
+
+chainsim keeps such *quotes* in percent, so each unit's *basis* (%, bp, per 1000, …) gives a factor.
+"""
 
 from __future__ import annotations
 
@@ -25,16 +28,19 @@ BASES: Final = '"per 100" of face value, "per 1000", or "per unit", as for share
 
 def factor_of(unit: str, counted: str = "") -> Decimal | None:
     """The multiplier that converts quotes in ``unit`` to percent; None if it names no basis.
-    ``counted`` is the option that may give the face value of one bond, which is then the unit."""
-    factors = {FACTORS[it] for it in unit.split() if it in FACTORS}
+
+    ``counted`` is the option ``units.quantity``. A number in it is the face value of one bond, to
+    which a price "per unit" refers.
+    """
+    factors = {FACTORS[word] for word in unit.split() if word in FACTORS}
     if len(factors) > 1:
         text = f'the unit "{unit}" contradicts itself; use one of %, fraction, bp, per unit'
         raise FileError(text, remedy=Remedy.STATED)
-    sizes = [int(it) for it in counted.split() if it.isdecimal() and len(it) < 14]
+    sizes = [int(word) for word in counted.split() if word.isdecimal() and len(word) < 14]
     size = (prod(sizes) or 1) if "unit" in unit.split() else 1
     return factors.pop() / size if factors else None
 
 
 def unknown_word(unit: str, known: Collection[str]) -> str:
     """The first word of a quote's unit that is neither a basis nor ``known``; else ""."""
-    return next((it for it in unit.split() if it not in known and it not in FACTORS), "")
+    return next((word for word in unit.split() if word not in known and word not in FACTORS), "")

@@ -1,6 +1,8 @@
-"""Chooses the currency for a sign that several of a scenario's currencies use, such as $ or kr.
+"""Chooses the currency for a sign in a data file that several currencies use, such as $ or kr.
 
-A sign means the currency that the file states, or else the scenario's only one with that sign.
+These currencies are the sign's *users*. A sign means the currency that the file states, or else the
+scenario's only one with that sign. In other cases the user is warned or asked, and is shown the
+option that settles the matter.
 """
 
 from __future__ import annotations

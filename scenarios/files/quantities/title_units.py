@@ -32,37 +32,40 @@ _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
 def title_scale(found: Table, key: str, options: Reading) -> int | None:
     """The scale that a table's titles state for the column ``key``; None if they state none."""
-    told = titles(found.remarks, found.codes)
-    rows = list(told.scales.values())
+    in_titles = titles(found.remarks, found.codes)
+    rows = list(in_titles.scales.values())
     if len(rows) > 1:
         text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
-        remedy = {key: suggested_scale(rows[0].text, str(next(iter(told.scales)) or "minor"))}
+        remedy = {key: suggested_scale(rows[0].text, str(next(iter(in_titles.scales)) or "minor"))}
         raise OptionNeeded(f"{text}; for the first", rows[1].line, units=remedy)
-    if row := told.unclear or told.multiple:
+    if row := in_titles.unclear or in_titles.multiple:
         cause = f'"{row.text[:80]}" may give the unit'
         question = 'name the scale with any factor in digits ("ones" for no scale)'
         remedy = {key: suggested_scale(row.text, _local_scale(row.text, found.codes))}
-        if told.unclear:
+        if in_titles.unclear:
             raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
         cause += ", but the word or number before its scale is not applied"
         options.warn(cause, f"to {question}", row.line, units=remedy)
-    if (row := told.unreadable) and not rows:
+    if (row := in_titles.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
     elif not rows and key in options.units:  # the option names only a currency
-        scaled = [it for it in found.remarks if names_scale(it.text, found.codes)]
+        scaled = [remark for remark in found.remarks if names_scale(remark.text, found.codes)]
         doubt_titles(scaled, key, options.warn)
     elif not rows:
-        doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
-    if rows and not told.currencies:
+        doubt_titles(
+            [remark for remark in found.remarks if not is_unit(remark.text)], key, options.warn
+        )
+    if rows and not in_titles.currencies:
         for word in re.findall(r"\w+", rows[0].text):
-            if SCALES.get(word.lower()) in told.scales and is_sign(word, found.codes):
+            if SCALES.get(word.lower()) in in_titles.scales and is_sign(word, found.codes):
                 doubt_scale_or_sign(word, f'in "{rows[0].text[:80]}"', key, options)
-    own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
-    if rows and other and _names_only(rows[0].text, other, own):
-        cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
+    header, other = (found.headers.get(field, "") for field in (key, _OTHER_COLUMN.get(key, "")))
+    # A title such as "Face value in millions" may be meant for the other column alone.
+    if rows and other and _names_only(rows[0].text, other, header):
+        cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{header}"'
         question = 'name that column\'s scale, like "million"; if it has none'
         options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
-    return next(iter(told.scales), None)
+    return next(iter(in_titles.scales), None)
 
 
 def _local_scale(title: str, codes: Codes) -> str:
@@ -75,10 +78,10 @@ def _local_scale(title: str, codes: Codes) -> str:
 def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]) -> None:
     """Report the titles and notes, if any, of a table whose column ``key`` has no stated scale."""
     if rows:
-        texts, verb = listed((f'"{it.text[:80]}"' for it in rows), 4), "are" if rows[1:] else "is"
+        texts, verb = listed((f'"{row.text[:80]}"' for row in rows), 4), "are" if rows[1:] else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
         example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
-        example = next(filter(is_unit, (suggested_scale(it.text, "") for it in rows)), example)
+        example = next(filter(is_unit, (suggested_scale(row.text, "") for row in rows)), example)
         question = f'name the scale, like "{example}"; if there is none'
         report(cause, question, rows[0].line, units={key: usual})
 
@@ -86,30 +89,37 @@ def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]
 @lru_cache(maxsize=8)
 def _names_only(title: str, header: str, other_header: str) -> bool:
     """Whether a title has a word of ``header`` that is neither a unit nor in ``other_header``."""
-    said, named, other = (set(words(it).split()) for it in (title, header, other_header))
+    said, named, other = (set(words(text).split()) for text in (title, header, other_header))
     return bool(said & (named - other - MONEY))
 
 
 def title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
-    """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
-    told = titles(found.remarks, found.codes)
+    """The currencies that a table's titles may mean for the column ``key``; empty if they name
+    none.
+
+    ``own`` is the currency of the row's asset, if any, and ``usual`` the default. With ``asks``, a
+    title that contradicts them raises ``OptionNeeded``.
+    """
+    in_titles = titles(found.remarks, found.codes)
     if not asks:
-        return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()
+        return (
+            next(iter(in_titles.currencies)) if len(in_titles.currencies) == 1 and not own else ()
+        )
     if own:
-        if told.currencies and not any(
-            own in meant for meant in (*told.currencies, *told.mentioned)
+        if in_titles.currencies and not any(
+            own in meant for meant in (*in_titles.currencies, *in_titles.mentioned)
         ):
-            meant, title = next(iter(told.currencies.items()))
+            meant, title = next(iter(in_titles.currencies.items()))
             text = f"the title says {meant[0]}, and a row is in {own}; to read each row in its own"
             raise OptionNeeded(f"{text} currency", title.line, units={key: "units"})
         return ()
-    named = next(iter(told.currencies), ())
-    if not named and told.unknown is not None:
-        text = f'"{told.unknown.text[:80]}" names an unknown unit; give its currency code'
+    named = next(iter(in_titles.currencies), ())
+    if not named and in_titles.unknown is not None:
+        text = f'"{in_titles.unknown.text[:80]}" names an unknown unit; give its currency code'
         raise FileError(
-            f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line, remedy=Remedy.STATED
+            f'{text}: units = {{ {key} = "CODE" }}', in_titles.unknown.line, remedy=Remedy.STATED
         )
-    for meant, row in (told.currencies | told.mentioned).items():
+    for meant, row in (in_titles.currencies | in_titles.mentioned).items():
         if not {*meant} & {*(named or (usual,))}:
             text = f'"{row.text[:80]}" may give the currency; if the amounts are in {meant[0]}'
             raise OptionNeeded(text, row.line, units={key: meant[0]})

@@ -1,4 +1,8 @@
-"""The units of weight, and their meaning in a cell, a header or an option."""
+"""Parses units of weight, such as "kg" or "EUR per 10 g", in a data file's cells, headers and
+options.
+
+All sizes are in troy ounces, in which the ledger counts precious metals.
+"""
 
 from __future__ import annotations
 
@@ -90,16 +94,16 @@ def weight_unit(text: str) -> WeightUnit:
 def header_unit(header: str) -> WeightUnit:
     """Parse the unit in a header, whose other words outside brackets name the column."""
     inside = _tokens(" ".join(_BRACKETS.findall(header)))
-    kept = []
+    unit_words = []
     previous = ""
     for word in _tokens(header):
         if word[0].isdigit() and word not in SCALES:
             # Only "per 10 g" is certain; "Gold 999 g" may give the fineness.
-            kept.append(word if previous in ("per", "/") else "unclear")
+            unit_words.append(word if previous in ("per", "/") else "unclear")
         elif word in WEIGHT or word in MONEY or word in (*inside, "per", "/"):
-            kept.append(word)
+            unit_words.append(word)
         previous = word
-    return weight_unit(" ".join(kept))
+    return weight_unit(" ".join(unit_words))
 
 
 def is_weight(text: str) -> bool:

@@ -1,12 +1,15 @@
-"""Reads the weights and prices of metal in a log, and the weights in a script.
+"""Reads the weights and prices of metal from a data file: a log of trades, or a script of steps.
 
-The ledger counts 0.001 fine ounce. A unit comes from the row (its cell or a unit column), or else
-from the column (the option ``units`` or the header). Two units at the same level must agree.
+The ledger counts in thousandths of a fine ounce. A unit comes from the row (its cell or a unit
+column), or else from the column (the option ``units`` or the header). Two units at the same level
+must agree.
 
-A commodity that states another unit is read in the same way. "Ounces" then means that unit.
+A commodity with another unit, such as oil in barrels, is read by the same code. For it, "metal"
+means that commodity and "ounces" means that unit.
 
-A log with both securities and metal needs both units: ``units = { quantity = "million, kg", price =
-"clean per 100, per g" }``.
+A log with both securities and metal needs both units, separated by a comma:
+
+    units = { quantity = "million, kg", price = "clean per 100, per g" }
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ from scenarios.values.money import Amount, parse_amount, places_of, show_amount
 
 _EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}
+"""For the fields that securities and metal may share, an example of an option with both units."""
 
 
 def weight_words(options: Reading) -> frozenset[str]:
@@ -150,11 +154,11 @@ class Weights:
         cell = record.cells["price"]
         options = self._options
         price, beside = self._found.figure(_with_per(cell))
-        own = self._parsed(beside or _format_text(cell))
-        if not own.is_clear:
+        in_cell = self._parsed(beside or _format_text(cell))
+        if not in_cell.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
-        unit = next((place for place in (own, given, header) if place.ounces), None)
+        unit = next((place for place in (in_cell, given, header) if place.ounces), None)
         if unit is None and self._found.units.get("price", "").endswith("per unit"):
             unit = self._row_unit(record, self._found.figure(record.cells[self._key])[1])
         if unit is None and self._own and given.is_clear and header.is_clear:
@@ -165,8 +169,10 @@ class Weights:
             raise self._question("price", f"the price of {series} needs a unit of weight", cell)
         assert unit.ounces
         # Numbers multiply the weight and scales the money, as in "EUR thousand per 10 kg".
-        scale = next((place.scale for place in (own, given, header) if place.scale is not None), 1)
-        currency = self._currency((own, given, header), cell, code, options.currencies[series])
+        scale = next(
+            (place.scale for place in (in_cell, given, header) if place.scale is not None), 1
+        )
+        currency = self._currency((in_cell, given, header), cell, code, options.currencies[series])
         cash = Fraction(price) * ounces / (unit.ounces * unit.factor)
         if scale != MINOR:
             cash *= scale * 10 ** places_of(currency, options.decimals)
@@ -190,14 +196,15 @@ class Weights:
                 texts.append(record.cells[key].text)
         _, named = as_ounces(" ".join(texts))
 
+        # Lower is better: the named unit, a convertible unit, a security, any other commodity.
         def rank(series: str) -> int:
             if series not in options.metals:
                 return 2
             counted = raw_commodity_unit(options.directory.series[series])
-            own = OUNCES if counted == PLAIN_UNITS else counted
-            if own in named:
+            series_unit = OUNCES if counted == PLAIN_UNITS else counted
+            if series_unit in named:
                 return 0
-            return 1 if any(size_in(own, unit) for unit in named) else 3
+            return 1 if any(size_in(series_unit, unit) for unit in named) else 3
 
         return min(options.directory.series, key=rank, default="SERIES")
 
@@ -273,7 +280,9 @@ class Weights:
         if code:
             return code
         named = named or title_currency(self._found, "price", "", usual, asks=True) or (usual,)
-        return next((each for each in named if each in self._options.currencies), named[0])
+        return next(
+            (currency for currency in named if currency in self._options.currencies), named[0]
+        )
 
     def _row_unit(self, record: Record, beside: str) -> WeightUnit | None:
         """The unit of weight that a row states for its own quantity."""
@@ -325,13 +334,13 @@ class Weights:
                     return None  # the default, whose scale is read as for money
                 name = quoted(self._found.headers[self._key])
                 raise self._question(self._key, f"the unit of {name} is unclear", cell)
-        own = self._parsed(beside)
-        if beside and not (own.is_clear and own.scale):
+        in_row = self._parsed(beside)
+        if beside and not (in_row.is_clear and in_row.scale):
             message = f"{quoted(beside)} is not a unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
         if not beside and "unit" in record.cells:
-            own = self._parsed(record.cells["unit"].text)
-        scale = (None if own.currency else own.scale) or given.scale
+            in_row = self._parsed(record.cells["unit"].text)
+        scale = (None if in_row.currency else in_row.scale) or given.scale
         if scale is None and given.factor == 1:
             # A scale with a currency belongs to the securities of a mixed log.
             scale = None if header.currency else header.scale
@@ -343,10 +352,10 @@ class Weights:
 
     def _title_scale(self, cell: CellEntry) -> int | None:
         """The scale that titles give to weights. One with a currency is that of the cash."""
-        told = titles(self._found.remarks)
-        if told.scales and told.currencies:
+        in_titles = titles(self._found.remarks)
+        if in_titles.scales and in_titles.currencies:
             return None
-        if told.scales:
+        if in_titles.scales:
             self._doubt("the scale in the title is also applied to the weights", cell)
         return title_scale(self._found, self._key, self._options)
 
@@ -378,7 +387,9 @@ class Weights:
     def _rounded(
         self, ounces: Fraction, cell: CellEntry, series: str, *, is_converted: bool
     ) -> int:
-        """A weight in minor units. Grams are never whole, so converted weights need no option."""
+        """A weight in thousandths of an ounce. Rounding needs the option ``rounding``, unless the
+        weight ``is_converted`` from a unit such as grams, which hardly ever gives whole
+        thousandths."""
         options = self._options
         exact = Decimal(ounces.numerator * UNITS_PER_OUNCE) / ounces.denominator
         minor = exact.to_integral_value(ROUNDINGS[options.rounding or "half-even"])

@@ -1,4 +1,8 @@
-"""Finds runs of rows that a table repeats more often than chance explains."""
+"""Finds runs of rows that a table repeats more often than chance explains.
+
+Two overlapping exports that were pasted together give such runs. The readers of logs and balances
+warn of them, because each copy would count again.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +23,17 @@ _MAX_CHANCE: Final = 0.001
 
 
 def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple[Row, int, int]]:
-    """Yield each copy with its line and that of its original. The copies may be in a block, or
-    sorted among the originals. Equal rows must also agree in their field ``owner``."""
+    """Yield (row, its line, the line of its original) for each copy.
+
+    The copies may be in a block, or sorted among the originals. ``rows`` are the converted records
+    of ``table``, and ``owner`` names a field in which equal rows must agree too.
+    """
     records = table.records
-    # Any other unread column, such as a date, may tell standing orders apart.
-    serial = next((n for n in table.unread if counts_rows([it.at(n) for it in records])), None)
+    # A column of row numbers is disregarded. Any other unread column, such as a date, may tell
+    # standing orders apart.
+    serial = next(
+        (n for n in table.unread if counts_rows([record.at(n) for record in records])), None
+    )
     equals: dict[object, list[int]] = {}
     for index, record in enumerate(records):
         cells = record.row if serial is None else record.row[:serial] + record.row[serial + 1 :]
@@ -31,6 +41,7 @@ def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple
     sizes = Counter(len(group) for group in equals.values() if len(group) > 1)
     if not sizes:
         return
+    # The usual size of a group of equal rows is taken as the number of times that a run occurs.
     [(times, _)] = sizes.most_common(1)
     stretches = groupby(equals.values(), key=lambda group: len(group) % times == 0)
     runs = [list(run) for is_copied, run in stretches if is_copied]

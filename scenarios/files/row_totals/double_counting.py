@@ -1,4 +1,9 @@
-"""Warns of rows that may be counted twice: subtotals in any language, and parts of other rows."""
+"""Warns of rows in a data file that may be counted twice.
+
+``totals.py`` removes the rows with a label such as "Total". This module looks at amounts and layout
+instead. It finds subtotals in any language, and rows that may be a part of another row, such as an
+indented "of which: banks". The user settles each case with the option ``lines`` or ``skip``.
+"""
 
 from __future__ import annotations
 
@@ -44,24 +49,28 @@ def doubt_double_counting(
     _doubt_headings(table, parents, options)
     parts, totals = set(parents), list(filter(value, totals))
     if totals or "time" not in table.headers:
+        # A group of rows begins at a heading, after a total, or with a new asset or custodian.
         firsts = {
-            r.cells[k].value: r.line - 1 for r in rows[::-1] for k in _GROUPING if k in r.cells
+            row.cells[key].value: row.line - 1
+            for row in rows[::-1]
+            for key in _GROUPING
+            if key in row.cells
         }
-        bounds = [*(it.line for it in table.remarks), *(it.line for it in totals), *firsts.values()]
+        bounds = [*(row.line for row in (*table.remarks, *totals)), *firsts.values()]
         sums, *_ = ledgers = ledgers_of(rows, skipped, bounds, value)
-        totals = [it for it in totals if _verify(it, ledgers, options)]
+        totals = [total for total in totals if _verify(total, ledgers, options)]
         verified = sums.included(totals)
-        if lines := [it for it in sums.subtotals(verified, options) if it in read]:
+        if lines := [line for line in sums.subtotals(verified, options) if line in read]:
             cause = (
                 f"a row that equals the sum of rows above it may be a total (line {listed(lines)})"
             )
-            options.warn(cause, ANSWERS, lines[0], lines={str(it): "total" for it in lines})
-        first = min((it.line for it in totals), default=rows[-1].line)
-        below = [it for it in read if it > max([first, *lines[-1:]])]
+            options.warn(cause, ANSWERS, lines[0], lines={str(line): "total" for line in lines})
+        first = min((total.line for total in totals), default=rows[-1].line)
+        below = [line for line in read if line > max([first, *lines[-1:]])]
         parts |= {*below, *_subordinate(table, options)} - verified - {*lines}
-    lines = sorted(it for it in read & parts if str(it) not in options.lines)
+    lines = sorted(line for line in read & parts if str(line) not in options.lines)
     doubted = abridged(lines)
-    if answers := {str(it): "record" for it in doubted if str(it) not in options.lines}:
+    if answers := {str(line): "record" for line in doubted if str(line) not in options.lines}:
         cause = (
             "a row below a total, or set off from the one above, may repeat a part of other rows"
         )
@@ -77,18 +86,20 @@ def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> 
         if row.line in parents and options.lines.get(str(row.line)) == "record":
             sums[parents[row.line]] += amount_of(table, "amount", row) or 0
     undecided = (
-        it for it in table.records if it.line in sums and str(it.line) not in options.lines
+        row for row in table.records if row.line in sums and str(row.line) not in options.lines
     )
-    if lines := [it.line for it in undecided if amount_of(table, "amount", it) == sums[it.line]]:
+    if lines := [
+        row.line for row in undecided if amount_of(table, "amount", row) == sums[row.line]
+    ]:
         cause = "a row that equals the sum of the rows indented under it may be a total"
         options.warn(cause, ANSWERS, lines[0], skip=lines)
 
 
 def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:
     """Whether a total equals its rows. Warn if it doesn't, and only ``lines`` made it a total."""
-    if any(it.rows_of(record) or agrees(*it.difference(record)) for it in ledgers):
+    if any(sums.rows_of(record) or agrees(*sums.difference(record)) for sums in ledgers):
         return True
-    is_average = any(STATISTIC.fullmatch(words(it)) for it in record.row)
+    is_average = any(STATISTIC.fullmatch(words(cell)) for cell in record.row)
     if str(record.line) in options.lines and not is_average:
         total, expected, _ = ledgers[0].difference(record)
         cause = f"the total {mismatch(total, expected)}; look for missing or repeated rows"
@@ -98,16 +109,19 @@ def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:
 
 
 def _subordinate(table: Table, options: Reading) -> Iterator[int]:
-    """Yield the lines of new holders that have no more than a row above and, unlike that row, have
-    a colon, an opening bracket, a first word in lower case, or no id in a first column of ids."""
-    ids = [it.at(0) for it in table.records if it.at(0)]
-    has_ids = len(set(ids)) == len(ids) > 1 and all(re.search(r"\d$", it) for it in ids)
+    """Yield the lines of undeclared holders that seem to be a part of a row above.
+
+    Such a row's amount is no larger than that row's. Unlike that row, it has a colon, an opening
+    bracket, a first word in lower case, or no id in a first column of ids.
+    """
+    ids = [record.at(0) for record in table.records if record.at(0)]
+    has_ids = len(set(ids)) == len(ids) > 1 and all(re.search(r"\d$", id_) for id_ in ids)
     parent, usual = None, set[int]()
-    for row in (it for it in table.records if "owner" in it.cells):
+    for row in (record for record in table.records if "owner" in record.cells):
         name = row.cells["owner"].text
         is_lower = " " in name and name.partition(" ")[0].islower()
         signs = (":" in name, name.startswith("("), is_lower, has_ids and not row.at(0))
-        marks = {n for n, it in enumerate(signs) if it}
+        marks = {n for n, is_present in enumerate(signs) if is_present}
         if not parent or marks <= usual or is_declared(name, options):
             parent, usual = row, marks
         elif (
@@ -121,7 +135,7 @@ def _indented(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
     columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
     parents: list[tuple[int, int]] = []
     for row in header.sheet.rows[header.index + 1 :]:
-        depth = sum(it for n, it in enumerate(row.indents) if n in columns)
-        parents = [it for it in parents if it[0] < depth]
+        depth = sum(indent for n, indent in enumerate(row.indents) if n in columns)
+        parents = [parent for parent in parents if parent[0] < depth]
         yield from ((row.line, line) for _, line in parents if line in read)
         parents.append((depth, row.line))

@@ -1,4 +1,8 @@
-"""Adds up the groups of a table's rows, to find those rows that equal a sum."""
+"""Adds up groups of a table's rows, to find the rows that equal a sum and so may be totals.
+
+``totals.py`` and ``double_counting.py`` use it, so that a total in a data file isn't read as one
+more payment or balance. A *record* is a genuine row of data, as opposed to a total.
+"""
 
 from __future__ import annotations
 
@@ -28,28 +32,30 @@ class Sums:
     """The sums of groups of rows, between ``bounds``: the lines of headings and totals."""
 
     def __init__(self, rows: list[Record], bounds: list[int], value: _Value) -> None:
-        self._rows, self._lines = rows, [it.line for it in rows]
+        self._rows, self._lines = rows, [row.line for row in rows]
         self._ends, self.value = sorted(bounds), value
         values = list(map(value, rows))
         self.is_known: Final = None not in values
-        self._values = [it or Decimal(0) for it in values]
+        self._values = [amount or Decimal(0) for amount in values]
         self._sums = list(accumulate(self._values, initial=Decimal(0)))
-        self._bounds = sorted({0, len(rows), *(bisect(self._lines, it) for it in bounds)})
-        self._by_sum = {self._sums[it]: it for it in self._bounds}
+        """Entry n is the sum of the first n rows."""
+        self._bounds = sorted({0, len(rows), *(bisect(self._lines, line) for line in bounds)})
+        self._by_sum = {self._sums[index]: index for index in self._bounds}
         self._by_cell: dict[str, Decimal] | None = None
 
     def closes_group(self, record: Record) -> bool:
         """Whether a row is the last before a heading, a total or the end of the table."""
-        rows, ends = (
-            it[(n := bisect(it, record.line)) : n + 1] for it in (self._lines, self._ends)
-        )
+        next_row = bisect(self._lines, record.line)
+        next_end = bisect(self._ends, record.line)
+        rows = self._lines[next_row : next_row + 1]
+        ends = self._ends[next_end : next_end + 1]
         return not rows or bool(ends and ends < rows)
 
     def _group(self, record: Record) -> list[int]:
         """The start and end of the adjacent rows that add up to a total; empty if none do."""
         here, total = bisect(self._lines, record.line), self.value(record) or 0
-        ends = (self._by_sum.get(self._sums[here] + it) for it in (-total, total))
-        return next((sorted((here, it)) for it in ends if it is not None), [])
+        ends = (self._by_sum.get(self._sums[here] + change) for change in (-total, total))
+        return next((sorted((here, end)) for end in ends if end is not None), [])
 
     def included(self, totals: Iterable[Record]) -> set[int]:
         """The lines that ``totals`` include. A total without an exact group includes the rows above
@@ -70,11 +76,13 @@ class Sums:
         lines = unlike_records(sizes, self._rows, options)
         if passes > 1 and (coincidences := sizes.keys() - lines):
             return self.subtotals(verified | coincidences, options, passes - 1)
-        return lines if any(sizes[it] > 1 for it in lines) else []
+        return lines if any(sizes[line] > 1 for line in lines) else []
 
     def _group_sizes(self, records: set[int]) -> dict[int, int]:
         """Map each line that equals the sum of the rows above it, back to a bound or to another
         such line, to the number of these rows. Lines in ``records`` are never sums."""
+        # ``sums`` are running totals without the subtotals, and ``starts`` the indexes in it at
+        # which a group may begin. ``repeats`` has the rows that equal just one other row.
         sums, starts, bounds = [Decimal(0)], list[int](), set(self._bounds)
         sizes, repeats = dict[int, int](), list[tuple[int, int]]()
         for index, (line, value) in enumerate(zip(self._lines, self._values, strict=True)):
@@ -94,7 +102,10 @@ class Sums:
         return sizes
 
     def rows_of(self, record: Record) -> int:
-        """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none."""
+        """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none.
+
+        A group that is selected by a cell, as for "Total USD", always gives 2.
+        """
         if not (total := self.value(record)):
             return 0
         if group := self._group(record):
@@ -110,7 +121,7 @@ class Sums:
         named = (
             LABEL.sub("", words(cell)).strip() for cell in record.row if not written(str(cell))
         )
-        return 2 * any(it and self._by_cell.get(it) == total for it in named)
+        return 2 * any(label and self._by_cell.get(label) == total for label in named)
 
     def nearest(self, record: Record) -> list[tuple[Decimal, int]]:
         """(sum, row count) of the group of rows next to a total row, and of the whole table."""
@@ -123,7 +134,9 @@ class Sums:
         """A non-zero total, and the sum and row count of the group that is closest in ratio."""
         total = self.value(record) or Decimal(0)
         groups = self.nearest(record)
-        return total, *min(groups, key=lambda it: abs(it[0] - total) / (abs(it[0]) + abs(total)))
+        return total, *min(
+            groups, key=lambda group: abs(group[0] - total) / (abs(group[0]) + abs(total))
+        )
 
 
 def rounding_error(total: Decimal, count: int) -> Decimal:
@@ -147,13 +160,14 @@ def ledgers_of(
     rows: list[Record], skipped: list[Record], bounds: list[int], value: _Value
 ) -> list[Sums]:
     """The sums of ``rows`` without and with the ``skipped`` ones, which a total may include."""
-    with_skipped = [sorted((*rows, *skipped), key=lambda it: it.line)] if skipped else []
-    return [Sums(it, bounds, value) for it in (rows, *with_skipped)]
+    with_skipped = [sorted((*rows, *skipped), key=lambda row: row.line)] if skipped else []
+    return [Sums(selection, bounds, value) for selection in (rows, *with_skipped)]
 
 
 def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Reading) -> list[int]:
-    """Those of ``lines`` with a gap or an unknown text that occurs mainly on these lines, and so
-    could be a label. Lines that an option decides are left out."""
+    """The ``lines`` whose rows look unlike the other records: they have an empty cell, or an
+    unknown text that could be a label, which occurs mainly on ``lines``. Lines that an option
+    decides are left out."""
     if not lines:
         return []
     width = next(len(row.row) for row in rows if row.line not in lines)

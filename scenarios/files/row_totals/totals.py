@@ -1,10 +1,12 @@
-"""Separates totals and averages from the records of a table.
+"""Separates totals and averages from the *records*, the genuine rows of a data file's table.
 
 A label such as "Total" only makes a row a candidate, because a firm may have that name. A candidate
 that fills the columns of a record is a record. Any other must equal the sum of its rows, or the
-file is refused. A first or last row that equals the sum of all others is a question, whatever its
-label. Only a row that the option ``where`` selects can refuse a file, so the questions are
-collected in ``Doubts``.
+file is refused. The user is also asked about a first or last row that equals the sum of all others,
+whatever its label.
+
+Only a row that the option ``where`` selects may cause a refusal. The questions are therefore
+collected in ``Doubts``, and raised after the selection.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ class Doubts:
     def __init__(self) -> None:
         self.questions: Final[dict[int, _TotalOrRecordError]] = {}
         self.likely_totals: Final[dict[int, str]] = {}
-        """Their labels, by line."""
+        """Line -> label of each row that is probably a total or an average."""
 
     @property
     def lines(self) -> set[int]:
@@ -78,7 +80,7 @@ class Doubts:
         """Warn of a questioned row that is left out although it names no other group. It may add up
         the selected rows too, and show that some are missing."""
         groups = map(record.at, group_columns)
-        if all(not it or LABEL.search(it) for it in groups):
+        if all(not group or LABEL.search(group) for group in groups):
             cause = self.questions[record.line].cause
             options.warn(cause, "to ignore this row", record.line, skip=[record.line])
 
@@ -94,21 +96,31 @@ def without_totals(
     rows that are ``skipped``. ``notes`` are the lines of headings and notes. Only the sections that
     ``where`` selects are judged."""
     doubts = Doubts()
-    key = next((it.key for it in columns if it.summed), "")
-    labels = {r.line: it for r in found.records if (it := _label(r, key, options)) is not None}
-    plain = [it for it in found.records if it.line not in labels]
+    key = next((column.key for column in columns if column.summed), "")
+    labels = {
+        row.line: text for row in found.records if (text := _label(row, key, options)) is not None
+    }
+    plain = [row for row in found.records if row.line not in labels]
     wanted = options.where.get(SECTION, "")
     sections = {*map(folded, (wanted, *wanted.split("|")))}
-    chosen = [it for it in found.records if wanted and folded(it.section) in sections]
+    chosen = [row for row in found.records if wanted and folded(row.section) in sections]
     chosen = chosen or list(found.records)
-    peers = [it for it in chosen if it.line not in labels] or plain
+    peers = [row for row in chosen if row.line not in labels] or plain
     if not labels or not plain:
         return list(found.records), doubts
-    numeric, value = {it.key for it in columns if it.numeric}, partial(amount_of, found, key)
-    fields = {it for it in plain[0].cells if all(it in r.cells and r.cells[it].line for r in plain)}
+    numeric, value = (
+        {column.key for column in columns if column.numeric},
+        partial(amount_of, found, key),
+    )
+    # The fields that every unlabelled row fills. A labelled row that fills them too is a record.
+    fields = {
+        field
+        for field in plain[0].cells
+        if all(field in row.cells and row.cells[field].line for row in plain)
+    }
     sums = Sums(plain, [*notes, *labels], value)
-    chosen_lines = {it.line for it in chosen}
-    for record in [it for it in found.records if it.line in labels]:
+    chosen_lines = {row.line for row in chosen}
+    for record in [row for row in found.records if row.line in labels]:
         if _is_complete(record, labels[record.line], fields, numeric):
             label = labels.pop(record.line)
             try:
@@ -116,26 +128,27 @@ def without_totals(
                     _question_complete(record, label, sums, options)
             except _TotalOrRecordError as question:
                 doubts.questions[record.line] = question
-    rows = [it for it in found.records if it.line not in labels]
-    others = [it for it in skipped if _label(it, key, options) is None]
-    bounds = [*notes, *labels, *{it.line for it in skipped} - {it.line for it in others}]
+    # Compare the remaining labelled rows with the sums of the records.
+    rows = [row for row in found.records if row.line not in labels]
+    others = [row for row in skipped if _label(row, key, options) is None]
+    bounds = [*notes, *labels, *{row.line for row in skipped} - {row.line for row in others}]
     ledgers = ledgers_of(rows, others, bounds, value)
-    usual = [n for n in range(len(peers[0].row)) if all(it.at(n) for it in peers)]
+    usual = [n for n in range(len(peers[0].row)) if all(row.at(n) for row in peers)]
     verdicts = {}
-    for record in (it for it in chosen if it.line in labels):
+    for record in (row for row in chosen if row.line in labels):
         try:
             verdicts[record.line] = _judged(record, labels[record.line], usual, ledgers, options)
         except _TotalOrRecordError as question:
             doubts.questions[record.line] = question
-    likely = {line: labels[line] for line, it in verdicts.items() if it == "likely total"}
+    likely = {line: labels[line] for line, verdict in verdicts.items() if verdict == "likely total"}
     if options.is_strict:
         doubts.likely_totals.update(likely)
     else:  # Schema 1 drops them with a warning.
         _doubt_likely_totals(likely, options)
-    dropped = {line for line, it in verdicts.items() if it != "record"} - doubts.lines
+    dropped = {line for line, verdict in verdicts.items() if verdict != "record"} - doubts.lines
     if dropped:
         options.summary.note(f"skipped as totals: line {listed(sorted(dropped))}")
-    return [it for it in found.records if it.line not in dropped], doubts
+    return [row for row in found.records if row.line not in dropped], doubts
 
 
 def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
@@ -149,11 +162,11 @@ def _judged(
 ) -> Literal["record", "likely total", "total"]:
     """Decide if an incomplete row is a total or a record; records fill the ``usual`` columns."""
     total, is_plain = ledgers[0].value(record), bool(_TOTAL.fullmatch(words(label)))
-    count = max(it.rows_of(record) for it in ledgers)
+    count = max(sums.rows_of(record) for sums in ledgers)
     has_gap = any(record.at(n) in ("", *NIL) for n in usual)
     if not label:
         return "total" if count and has_gap else "record"
-    can_be_checked = total and all(it.is_known for it in ledgers)
+    can_be_checked = total and all(sums.is_known for sums in ledgers)
     if STATISTIC.fullmatch(words(label)) or (is_plain and not can_be_checked):
         return "total" if has_gap or (is_plain and "amount" in record.cells) else "likely total"
     if not total or not re.search(f"(?i){SUM}", label):
@@ -191,7 +204,7 @@ def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
     """Report a last or first row that equals the sum of the others; return whether there is one."""
     if "time" in table.headers or len(rows) < 3:
         return False
-    values = [amount_of(table, "amount", it) or Decimal(0) for it in rows]
+    values = [amount_of(table, "amount", row) or Decimal(0) for row in rows]
     for index in (-1, 0) if len(rows) > 3 else (-1,):
         record, total = rows[index], values[index]
         is_sum = agrees(total, sum(values) - total, len(rows) - 1)
@@ -212,9 +225,11 @@ def question_timeless(log: Table, options: Reading) -> None:
         time = record.cells.get("time")
         if (time and any(map(str.isdecimal, time.text))) or str(record.line) in options.lines:
             continue
-        own = {key: cell.column for key, cell in record.cells.items() if cell.line}
-        figures = {own[key] for key in (*_IN_TOTALS_TOO, *_FIGURES_OF_LOGS) if key in own}
-        texts = [str(it) for n, it in enumerate(record.row, 1) if it != "" and n not in figures]
+        columns = {key: cell.column for key, cell in record.cells.items() if cell.line}
+        figures = {columns[key] for key in (*_IN_TOTALS_TOO, *_FIGURES_OF_LOGS) if key in columns}
+        texts = [
+            str(cell) for n, cell in enumerate(record.row, 1) if cell != "" and n not in figures
+        ]
         if figures and len(texts) == 1 and not is_declared(texts[0], options):
             labels[record.line] = texts[0]
     if labels:
@@ -230,7 +245,7 @@ def _label(record: Record, key: str, options: Reading) -> str | None:
     filled = [cell for cell in record.row if cell != ""]
     if len(filled) == 1 and key in record.cells:
         return ""
-    for cell in (*filled[:1], *(it.value for it in record.cells.values() if it.line)):
+    for cell in (*filled[:1], *(entry.value for entry in record.cells.values() if entry.line)):
         if isinstance(cell, str) and LABEL.search(cell) and cell not in options.names:
             return None if is_declared(cell, options) else cell
     return None
@@ -238,9 +253,11 @@ def _label(record: Record, key: str, options: Reading) -> str | None:
 
 def _is_complete(record: Record, label: str, fields: set[str], numeric: set[str]) -> bool:
     """Whether a row fills all ``fields`` of a record, including one that a total leaves empty."""
-    own = {key: it.value for key, it in record.cells.items() if it.line and it.value not in NIL}
+    filled = {
+        key: cell.value for key, cell in record.cells.items() if cell.line and cell.value not in NIL
+    }
     is_summary = _TOTAL.fullmatch(words(label)) or STATISTIC.fullmatch(words(label))
     shared = {*_IN_TOTALS_TOO, *(numeric if is_summary else ())}
-    return fields <= own.keys() and any(
-        key not in shared and value != label for key, value in own.items()
+    return fields <= filled.keys() and any(
+        key not in shared and value != label for key, value in filled.items()
     )

@@ -1,4 +1,7 @@
-"""Validation of the ``[clients]`` table, and of the number of clients."""
+"""Validates a scenario's ``[clients]`` table, and the number of clients.
+
+Each party that sends transactions gets a client node, and a run has at most ``MAX_NODES`` nodes.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +49,7 @@ def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[
         if is_taken and any(s.party == observer.id for s in submissions(scenario, genesis, keys)):
             problem = f'a script sends as the party "{observer.id}"; rename one of the two'
             yield ScenarioError(f"observers[{position}].id", problem)
-    cycles = sum(it.cycles for it in scenario.workload if isinstance(it, Market))
+    cycles = sum(load.cycles for load in scenario.workload if isinstance(load, Market))
     if len(genesis.parties) + len(newcomers) + 2 * cycles <= room:
         return
     firsts: dict[str, Submission] = {}

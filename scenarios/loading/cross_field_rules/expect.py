@@ -1,4 +1,10 @@
-"""Validates the ``[expect]`` section."""
+"""Validates a scenario's ``[expect]`` section, which states what a run must achieve to pass.
+
+The section can set limits on *figures* (measurements such as ``finality_p99``), on receipts and on
+final balances, and can restrict where validators are placed. The ``…_problems`` functions yield
+errors, and the ``…_warnings`` functions advice. ``whole(value)`` says that a value was converted
+without errors; other values are skipped, since their errors are reported already.
+"""
 
 from __future__ import annotations
 
@@ -106,7 +112,10 @@ def placement_warnings(scenario: Scenario) -> Iterator[str]:
     """Warn of owners and cities that count as several although they are probably one."""
     nodes = ledger_nodes(scenario)
     named = named_owners(nodes)
-    groups = {"owners": map(owner_of, nodes) if named else (), "cities": (it.city for it in nodes)}
+    groups = {
+        "owners": map(owner_of, nodes) if named else (),
+        "cities": (node.city for node in nodes),
+    }
     for kind, names in groups.items():
         spellings: dict[str, str] = {}
         for name in dict.fromkeys(names):
@@ -143,7 +152,7 @@ def limit_problems(
         message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
         yield ScenarioError(f"{path}.name", message)
     elif metric.name in LOAD_FIGURES and not any(
-        isinstance(it, Steady) for it in scenario.workload
+        isinstance(load, Steady) for load in scenario.workload
     ):
         message = (
             f"{metric.name} needs a workload with a rate; finality_p99 covers all transactions"
@@ -198,8 +207,8 @@ def _range_of(name: str, scenario: Scenario) -> tuple[float, str]:
 def _amount(
     path: str, bound: int | str, scenario: Scenario, genesis: Genesis
 ) -> Iterator[ScenarioError]:
-    """Report a bound on money that is no amount, or whose currency has no figures of its own.
-    The latter could never fail."""
+    """Report a bound on money that is no amount, or that could never fail because no figure is
+    measured in its currency."""
     home = genesis.currency
     try:
         currency = parse_amount(bound, dict(genesis.decimals)).asset

@@ -1,7 +1,11 @@
-"""The fault budget: more than f Byzantine validators are allowed only in a control run.
+"""Checks the *fault budget*: a scenario may make at most f validators Byzantine.
 
-The budget is checked before the run for every planned committee, because a removal can lower f. A
+More are allowed only in a *control run*, which doesn't expect safety to hold. The budget is checked
+before the run for every planned committee (validator set), because a removal can lower f. A
 protocol with the fault model ``crash`` tolerates no Byzantine validator.
+
+A fault names its nodes by *selectors*: ids, or words such as ``primary`` and ``random:2`` that pick
+nodes during the run.
 """
 
 from __future__ import annotations
@@ -30,7 +34,8 @@ _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report the first planned committee that may have more than f Byzantine validators."""
-    # A change by hand may exceed the budget; a violation of safety then fails the run.
+    # A change by an option or in the dashboard, which sets `set_aside`, may exceed the budget.
+    # A violation of safety then fails the run.
     if scenario.expect.safety != "holds" or scenario.expect.set_aside is not None:
         return
     if declared(scenario).fault_model == "crash":
@@ -63,9 +68,12 @@ def within_fault_budget(scenario: Scenario) -> Scenario:
 
 
 def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
-    """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19). Sweeps count
-    such validators against f in advance. Restarts that a scenario lists are counted during the run,
-    which shows whether the validators had signed anything."""
+    """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19).
+
+    The random search (``explore``) counts such validators against f in advance. Restarts that a
+    scenario lists are counted during the run, which shows whether the validators had signed
+    anything.
+    """
     if conduct(scenario).remembers_votes:
         return False
     return fault.REBOOTS and (fault.length_us() is not None or fault.until is not None)
@@ -94,11 +102,11 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
         if not whole(fault) or not (is_foreseen(fault) or fault.makes_hostile()):
             continue
         for selector in fault.selectors():
-            found = selected(scenario, selector)
-            if found is None:
+            ids = selected(scenario, selector)
+            if ids is None:
                 unnamed += _unnamed(selector, f) * _windows(fault, scenario)
             else:
-                named |= (apart if is_foreseen(fault) else committee).intersection(found)
+                named |= (apart if is_foreseen(fault) else committee).intersection(ids)
         count = min(len(named) + unnamed, len(committee))
         if count > highest:
             highest, path = count, place
@@ -153,7 +161,7 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
     nodes = all_ledger_nodes(scenario)
     spans = [(_begins_us(fault), _ends_us(fault, scenario.duration), fault) for fault in faults]
     moments = {at_us for begins, ends, _ in spans for at_us in (begins, ends)}
-    found: dict[str, None] = {}
+    drifted: dict[str, None] = {}
     for at_us in sorted(moments):
         errors = {node.id: 0 for node in nodes}
         for begins_us, ends_us, fault in spans:
@@ -162,8 +170,8 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
                 for selector in fault.selectors():
                     for node in selected(scenario, selector) or ():
                         errors[node] += error_us
-        found.update(dict.fromkeys(_apart(errors)))
-    return tuple(found)
+        drifted.update(dict.fromkeys(_apart(errors)))
+    return tuple(drifted)
 
 
 def total_clock_error_us(scenario: Scenario) -> int:

@@ -1,4 +1,9 @@
-"""Validates faults against the participants, the protocol and the fault budget."""
+"""Validates a scenario's ``[[faults]]`` against its participants and its protocol.
+
+It also applies the *fault budget*: at most f validators may be Byzantine. A fault names its nodes
+by *selectors*, such as an id or ``primary``. ``whole(value)`` says that a value was converted
+without errors; other values are skipped, since their errors are reported already.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +66,8 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report observers and membership changes, which an opaque protocol can't prove."""
+    """Report observers and membership changes under an *opaque* protocol, such as Raft, whose
+    messages chainsim can't read and which has no certified checkpoints."""
     if not declared(scenario).opaque:
         return
     reason = "needs certified checkpoints, which this protocol lacks; remove it"
@@ -73,6 +79,7 @@ def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report Byzantine behaviours from the user's own code that can't be loaded."""
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         if whole(fault) and is_users(fault.behaviour) and not is_withheld(fault.behaviour):
             try:
@@ -82,6 +89,7 @@ def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report Byzantine faults that name a non-validator, or too few validators."""
     ids = corruptible(scenario)
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         if not whole(fault) or not fault.selectors():  # other rules report these
@@ -99,7 +107,8 @@ def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report ``diverge`` faults that have no balance to spoil, or whose effect can't be judged."""
+    """Report ``diverge`` faults, which corrupt a balance in one node's ledger, if there is no such
+    balance or their effect can't be judged."""
     for path, fault in entries("faults", scenario.faults, Diverge):
         if not whole(fault):
             continue
@@ -121,7 +130,8 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report outsiders that don't speak the protocol, or that use the name of no validator."""
+    """Report ``outsider`` faults (attacks by a node that is no validator) that can't forge the
+    protocol's messages, or that impersonate an unknown validator."""
     for path, fault in entries("faults", scenario.faults, Outsider):
         if not declared(scenario).speaks_pbft_or_qbft:
             problem = "an outsider can forge only the messages of pbft and qbft"
@@ -184,8 +194,10 @@ def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
 
 def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report ``rotate-key`` combined with proactive recovery, which manages keys itself."""
-    recovering = [p for p, f in entries("faults", scenario.faults, ProactiveRecovery) if whole(f)]
-    rotating = [p for p, f in entries("faults", scenario.faults, RotateKey) if whole(f)]
+    recoveries = entries("faults", scenario.faults, ProactiveRecovery)
+    recovering = [path for path, fault in recoveries if whole(fault)]
+    rotations = entries("faults", scenario.faults, RotateKey)
+    rotating = [path for path, fault in rotations if whole(fault)]
     if recovering and rotating:
         message = f"{recovering[0]} already rotates keys; remove one of the two faults"
         yield ScenarioError(rotating[0], message)

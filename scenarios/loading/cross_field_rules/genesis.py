@@ -1,4 +1,10 @@
-"""Checks that ``[genesis]`` gives a valid ledger."""
+"""Checks that a scenario's ``[genesis]``, the ledger's initial state, is valid.
+
+The section may ``include`` a shipped genesis and change it. The scenario's *own* entries are
+checked first, then the *merged* ones, and at last the ledger validates the result. A *series* is
+one issue of a bond or commodity, and a *crowd* is a generated group of accounts or investors.
+``whole(value)`` says that a value was converted without errors.
+"""
 
 from __future__ import annotations
 
@@ -51,25 +57,25 @@ def checked_genesis(
     scenario: Scenario, keys: Keys, *, is_complete: bool = True
 ) -> tuple[Genesis | None, list[ScenarioError]]:
     """Build and validate the genesis; return it (None if invalid or incomplete) and the errors."""
-    found = list(_own_problems(scenario.genesis))
-    if found or not is_complete or not whole(scenario.genesis):
-        return None, found
-    if found := list(_merged_problems(scenario)):
-        return None, found
+    errors = list(_own_problems(scenario.genesis))
+    if errors or not is_complete or not whole(scenario.genesis):
+        return None, errors
+    if errors := list(_merged_problems(scenario)):
+        return None, errors
     genesis = stated_genesis(scenario, keys)
     places = _Places(scenario.genesis, merged(scenario))
     for path, message in genesis.problems_by_path():
         if path == "first_business_day":
-            found.append(ScenarioError("calendar.start", message))
+            errors.append(ScenarioError("calendar.start", message))
         elif path != "validators":  # reported by the rule for [[validators]]
-            found.append(places.located(path, message))
-    found += places.zero_balance_problems(genesis)
-    if not found and scenario.genesis.cash_scale is not None:
+            errors.append(places.located(path, message))
+    errors += places.zero_balance_problems(genesis)
+    if not errors and scenario.genesis.cash_scale is not None:
         genesis = with_scaled_cash(genesis, scenario.genesis.cash_scale)
         if any(genesis.problems()):
             message = "the scaled cash is more than the ledger can hold; use a smaller factor"
-            found.append(ScenarioError("genesis.cash_scale", message))
-    return (None if found else genesis), found
+            errors.append(ScenarioError("genesis.cash_scale", message))
+    return (None if errors else genesis), errors
 
 
 def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
@@ -140,14 +146,17 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
 def _rate_problems(path: str, terms: TermsSpec) -> Iterator[ScenarioError]:
     """Report a spread or fixing that the ledger can't represent."""
     fixings = entries(f"{path}.fixings", terms.fixings or (), FixingSpec)
-    rates = {f"{path}.spread": terms.spread, **{f"{place}.rate": it.rate for place, it in fixings}}
+    rates = {
+        f"{path}.spread": terms.spread,
+        **{f"{place}.rate": fixing.rate for place, fixing in fixings},
+    }
     yield from _outside(rates, "a percentage", -100, 100)
 
 
 def _tax_problems(path: str, tax: TaxSpec) -> Iterator[ScenarioError]:
     """Report a country, rate or issue price that the ledger can't represent."""
     listed = entries(f"{path}.countries", tax.countries, CountryRateSpec)
-    rates = {f"{path}.rate": tax.rate, **{f"{place}.rate": it.rate for place, it in listed}}
+    rates = {f"{path}.rate": tax.rate, **{f"{place}.rate": entry.rate for place, entry in listed}}
     for country, rate in tax.countries.items() if isinstance(tax.countries, dict) else ():
         rates[place := join(f"{path}.countries", country)] = rate
         if not re.fullmatch("[A-Z]{2}", country):
@@ -272,7 +281,7 @@ class _Places:
             (field, item, parsed(text)) for field, item in accounts for text in item.balance or ()
         ]
         amounts += [
-            ("accounts", AccountSpec(id=it.account), parsed(it.amount)) for it in spec.balances
+            ("accounts", AccountSpec(id=row.account), parsed(row.amount)) for row in spec.balances
         ]
         self._entries = {
             "parties": [("parties", party.id) for party in spec.parties],
@@ -293,17 +302,17 @@ class _Places:
 
     def located(self, path: str, message: str) -> ScenarioError:
         """Convert a genesis error from the ledger to an error with a scenario-file path."""
-        found = _PLACE.fullmatch(path)
-        if found is None:
+        match = _PLACE.fullmatch(path)
+        if match is None:
             return ScenarioError(f"genesis.{path}", message)
-        field, name = self._entries[found[1]][int(found[2])]
-        rest = ".balance" if found[1] == "balances" else found[3]
+        field, name = self._entries[match[1]][int(match[2])]
+        rest = ".balance" if match[1] == "balances" else match[3]
         return self._at(field, name, rest, message)
 
     def _at(self, field: str, name: str, rest: str, message: str) -> ScenarioError:
-        own = [item.id for item in getattr(self._own, field)]
-        if name in own:
-            return ScenarioError(f"genesis.{field}[{own.index(name)}]{rest}", message)
+        own_ids = [item.id for item in getattr(self._own, field)]
+        if name in own_ids:
+            return ScenarioError(f"genesis.{field}[{own_ids.index(name)}]{rest}", message)
         listed = [row.account for row in self._own.balances]
         if field == "accounts" and name in listed:
             return ScenarioError(f"genesis.balances[{listed.index(name)}]", message)

@@ -1,4 +1,8 @@
-"""Validates ``network.latency`` against the cities in use and the timers of consensus."""
+"""Validates a scenario's ``network.latency`` against the cities in use and the timers of consensus.
+
+The latency is one distribution for all links, or a *matrix* with a value for each pair of cities. A
+matrix must cover every city in which a node or a party is placed.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +80,9 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.meanings.stated_cities:
         for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
             placed[f"{path}.city"] = crowd.city
-    yield from _unknown_cities({at: it for at, it in placed.items() if isinstance(it, str)}, matrix)
+    yield from _unknown_cities(
+        {path: city for path, city in placed.items() if isinstance(city, str)}, matrix
+    )
 
 
 def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
@@ -96,7 +102,9 @@ def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[Scen
 
 def _unplaced(field: str, matrix: CityMatrix) -> str:
     """The error for nodes without a city, if the latency matrix lacks the default city."""
-    pair = next((it for it in matrix.one_ways_us if it[0] != it[1]), matrix.cities[:1])
+    pair = next(
+        (cities for cities in matrix.one_ways_us if cities[0] != cities[1]), matrix.cities[:1]
+    )
     remedy = f"give each a city, like city = {inline(pair[0])}"
     if field == "validators":
         remedy += f", or add at the top of the scenario cities = {inline(list(pair))}"
@@ -107,7 +115,9 @@ def _unplaced(field: str, matrix: CityMatrix) -> str:
 def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
     """The cities of ledger nodes with the largest round trip; they may be the same."""
     used = {node.city for node in all_ledger_nodes(scenario)}
-    used.update(it.city for _, of, it in stated_standbys(scenario) if isinstance(of, Validator))
+    for _, holder, standby in stated_standbys(scenario):
+        if isinstance(holder, Validator):
+            used.add(standby.city)
     cities = sorted(used & set(matrix.cities))
     pairs = (pair for pair in product(cities, cities) if pair in matrix.one_ways_us)
     return max(pairs, key=lambda pair: matrix.round_trip_us(*pair), default=None)

@@ -1,4 +1,9 @@
-"""Checks who leads: the list ``consensus.leaders``, and a variant's own order of leaders."""
+"""Validates a scenario's choice of leaders.
+
+``consensus.leaders`` may list the validators that are allowed to lead. A *variant*, a user's
+subclass of PBFT or QBFT, may also have its own rule for the order of leaders. That rule is tried
+here on the first validator set, so that its mistakes show before the run.
+"""
 
 from __future__ import annotations
 
@@ -69,7 +74,8 @@ def _picks_nobody(scenario: Scenario, entry: str) -> str:
 def _why_own_order_fails(scenario: Scenario) -> str:
     """Try a variant's rule on the first validators; return its flaw, or "" if none shows."""
     protocol = declared(scenario)
-    # A rule that only describes its variant was never checked, so only a list makes it matter.
+    # A rule that only describes the variant, and that the replicas don't follow, is checked only
+    # if the scenario has a list of leaders.
     must_honour_list = has_own_leader_rule(protocol) and scenario.consensus.leaders
     has_distinct_ids = len({node.id for node in scenario.validators}) == len(scenario.validators)
     if not (protocol.follows_leader or must_honour_list) or not has_distinct_ids:

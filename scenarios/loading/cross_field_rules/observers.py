@@ -1,4 +1,7 @@
-"""Validates the ``[[observers]]`` section."""
+"""Validates a scenario's ``[[observers]]``, the nodes that follow the chain without voting.
+
+A *light* observer keeps no ledger, and verifies only the balances in its ``watch`` list.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Keeps a default city, or a city's spelling, from deciding what a fault of a city hits."""
+"""Checks that a fault of a whole city, such as ``node = "city:Lahore"``, hits the intended nodes.
+
+A node or party without a stated city, or with a misspelled one, would be hit or spared by accident.
+From ``schema = 4`` on (``meanings.stated_cities``), a missing city is an error. Older scenarios get
+default cities, with a warning.
+"""
 
 from __future__ import annotations
 
@@ -89,9 +94,9 @@ def _assumptions(scenario: Scenario) -> Iterator[str]:
             by_city.setdefault(clients[party], []).append(party)
     for city, parties in by_city.items():
         yield _assumed(parties, city, _party_remedy(scenario))
-    own = {party.id for party in scenario.genesis.parties if party.city}
+    with_stated_city = {party.id for party in scenario.genesis.parties if party.city}
     for party, city in node_cities(scenario).items():
-        if party not in own and city_key(clients.get(party, city)) != city_key(city):
+        if party not in with_stated_city and city_key(clients.get(party, city)) != city_key(city):
             yield (
                 f"by genesis.include, the party {party} is in {clients[party]}, but its validator "
                 f"is in {city}; state the party's city, or set schema = 4"

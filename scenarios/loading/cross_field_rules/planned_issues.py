@@ -1,4 +1,9 @@
-"""Follows the plan's business days and fixings, as they are without faults, up to each issue."""
+"""Lists the issues of securities and metal that a scenario plans, with the rates known at each.
+
+It walks through the workloads' planned transactions in time order, as they would run without
+faults. This lets the loader check an issue before any run. A *fixing* is the day's official
+exchange rate or metal price.
+"""
 
 from __future__ import annotations
 
@@ -47,14 +52,17 @@ class Issue(NamedTuple):
 
 
 def outline(context: Context, types: tuple[str, ...] = FOLLOWED) -> Iterator[tuple[int, tx.Body]]:
-    """Yield (workload, body) for the steps that should succeed, by prefix of type, in order."""
+    """Yield (workload's index, transaction body) for the planned steps that should succeed, in time
+    order. Only transactions whose type begins with one of ``types`` are included."""
     steps = (
         (step, index)
         for index, workload in enumerate(context.workloads)
         for step in _steps(workload, replace(context, index=index), types)
         if step.type.startswith(types) and step.expect_code in ("", OK)
     )
-    for step, index in sorted(steps, key=lambda it: (it[0].at_us, it[0].type != "DAY_OPEN")):
+    for step, index in sorted(
+        steps, key=lambda entry: (entry[0].at_us, entry[0].type != "DAY_OPEN")
+    ):
         if step.at_us < context.duration_us and (transaction := tx.decode(step.operation)):
             yield index, transaction.body
 
@@ -78,7 +86,7 @@ def issues(context: Context) -> Iterator[Issue]:
             case tx.AuctionOpen():
                 auctions[body.id] = body.series, 0
             case tx.AuctionAllot() if body.auction in auctions:
-                allotted = sum(it.amount for it in body.allotments)
+                allotted = sum(allotment.amount for allotment in body.allotments)
                 auctions[body.auction] = auctions[body.auction][0], allotted
             case tx.OfferOpen(buyback=False):
                 offers[body.id] = body.amount.asset, body.amount.amount
@@ -89,7 +97,9 @@ def issues(context: Context) -> Iterator[Issue]:
             case tx.AuctionSettle():
                 issued = auctions.pop(body.auction, None)
             case tx.OfferSettle() if issued := offers.get(body.offer):
-                offers[body.offer] = issued[0], 0  # later pages add nothing, but need a rate
+                # An offer may settle in several transactions. The first counts the whole amount,
+                # and the later ones are issues of 0, which still need a rate.
+                offers[body.offer] = issued[0], 0
             case tx.CommodityMint():
                 issued = body.series, body.amount
         if issued and today:
@@ -101,7 +111,7 @@ def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iter
     if isinstance(workload, Offer):
         yield from workload.outline(context)
     elif isinstance(workload, Script):
-        followed = tuple(it for it in workload.steps if it.tx.startswith(types))
+        followed = tuple(step for step in workload.steps if step.tx.startswith(types))
         yield from replace(workload, steps=followed).submissions(context)
     elif isinstance(workload, Onboarding):
         if "PARTY_REGISTER" in types:

@@ -1,4 +1,9 @@
-"""Checks that ``consensus.protocol`` names a protocol, by creating a replica."""
+"""Checks that a scenario's ``consensus.protocol`` names a protocol, and that its options suit it.
+
+The name is that of a shipped protocol, the import path of a user's replica factory, or the command
+of an *external* protocol that runs in another process. A user's factory is tested by creating one
+replica. ``whole(value)`` says that a value was converted without errors.
+"""
 
 from __future__ import annotations
 
@@ -76,10 +81,8 @@ def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _quorum_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    quorum, n = (
-        scenario.consensus.quorum,
-        len(scenario.validators) if whole(scenario.validators) else 0,
-    )
+    quorum = scenario.consensus.quorum
+    n = len(scenario.validators) if whole(scenario.validators) else 0
     path = "consensus.quorum"
     if quorum is not None and is_external(scenario.consensus.protocol):
         yield ScenarioError(
@@ -147,11 +150,10 @@ def _replica_problem(name: str, genesis: Genesis, keys: Keys, tuning: Any) -> st
     try:
         replica = find_protocol(name)(environment)
     except Exception as error:
+        # If the traceback has no frame of the factory, the call itself failed.
         trace = error.__traceback__
         called = trace is not None and trace.tb_next is not None
         return "" if called else f"it cannot be called with an Environment ({error})"
-    return (
-        ""
-        if callable(getattr(replica, "handle", None))
-        else "the object it returns has no handle()"
-    )
+    if callable(getattr(replica, "handle", None)):
+        return ""
+    return "the object it returns has no handle()"

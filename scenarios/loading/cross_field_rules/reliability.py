@@ -1,4 +1,8 @@
-"""Validates the ``[reliability]`` table."""
+"""Validates a scenario's ``[reliability]`` table, from which yearly downtime is estimated.
+
+The table gives the mean time between failures (``mtbf``) and to repair (``mttr``) for validators,
+cities and owners. Each kind has a default, which entries for single names can override.
+"""
 
 from __future__ import annotations
 
@@ -29,18 +33,18 @@ def reliability_problems(
         "city": cities,
         "owner": list(dict.fromkeys(map(owner_of, nodes))),
     }
-    found: list[ScenarioError] = []
+    errors: list[ScenarioError] = []
     for kind, plural in OVERRIDES.items():
         default = getattr(table, kind)
         if default is not None:
-            found += _times(f"reliability.{kind}", default, default)
-        for name, own in table.overrides(kind).items():
+            errors += _times(f"reliability.{kind}", default, default)
+        for name, times in table.overrides(kind).items():
             path = join(f"reliability.{plural}", name)
-            found += _times(path, own, default or own)
+            errors += _times(path, times, default or times)
             names = known[kind]
             if names is not None and not (kind == "validator" and name.startswith(ADDED_PREFIX)):
-                found += unknown(path, kind, name, names)
-    yield from (error for error in found if error.path not in invalid)
+                errors += unknown(path, kind, name, names)
+    yield from (error for error in errors if error.path not in invalid)
     is_empty = not any(getattr(table, kind) or table.overrides(kind) for kind in OVERRIDES)
     if is_empty and not any(path.startswith("reliability.") for path in invalid):
         example = 'validator = { mtbf = "90d", mttr = "4h" }'
@@ -48,6 +52,7 @@ def reliability_problems(
 
 
 def _times(path: str, own: FailureTimes, default: FailureTimes) -> Iterator[ScenarioError]:
+    """Report a time of zero, and a missing time in a table that has no other ``default``."""
     for field, example in (("mtbf", "90d"), ("mttr", "4h")):
         if getattr(own, field) == 0:
             yield ScenarioError(f"{path}.{field}", "expected a duration above zero")

@@ -1,7 +1,11 @@
-"""Cross-field validation of a scenario.
+"""Runs all checks that involve several fields of a scenario; ``problems`` is the entry point.
 
-Values that failed conversion (``FAILED``) are skipped and the rest is still checked, so that the
-author sees all errors at once.
+The loader calls it after converting each field by itself. A value that failed conversion is
+``FAILED``, and ``whole(value)`` is false for anything that contains one. Such values are skipped
+and the rest is still checked, so that the author sees all errors at once.
+
+A *selector* is the way a fault names its nodes: an id, ``primary``, ``random:2`` or
+``city:Lahore``.
 """
 
 from __future__ import annotations
@@ -65,6 +69,7 @@ from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
 _ENDLESS_US: Final = 10**18
+"""The placeholder for an invalid duration: so long that no time lies after the run's end."""
 
 
 def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[ScenarioError]:
@@ -80,11 +85,12 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     is_complete = not any(f"{path}.".startswith(files) for path in invalid)
     genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
     if whole(scenario.consensus) and is_withheld(scenario.consensus.protocol):
-        # Most other rules need the protocol's declaration, and a reader uses only the genesis.
+        # The user's protocol is not imported, as when a stored run is only read. Most other rules
+        # need its declaration, and reading needs only the validators and the genesis.
         needed = (*_validators(scenario), *genesis_problems)
         return [error for error in needed if error.path not in invalid]
     matrix = valid_matrix(scenario)
-    found = [
+    errors = [
         *_validators(scenario),
         *latency_problems(scenario, has_clients=genesis is not None),
         *protocol_problems(scenario, genesis, keys),
@@ -107,11 +113,15 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
     ]
-    if not (found or invalid):  # Only a valid scenario has a plan, which shows who sends.
-        found += placement_problems(scenario)
+    if not (errors or invalid):  # Only a valid scenario has a plan, which shows who sends.
+        errors += placement_problems(scenario)
     # A wrong node gets one error: the last, whose rule knows which nodes fit the kind of fault.
-    last = {error.path: error for error in found if error.path.endswith(".node")}
-    return [it for it in found if it.path not in invalid and last.get(it.path, it) is it]
+    last = {error.path: error for error in errors if error.path.endswith(".node")}
+    return [
+        error
+        for error in errors
+        if error.path not in invalid and last.get(error.path, error) is error
+    ]
 
 
 def outage_problems(scenario: Scenario) -> list[ScenarioError]:
@@ -216,16 +226,17 @@ def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> st
         return f"no validator or party has the city {quoted(rest)}{did_you_mean(rest, known)}"
     if kind in ("role", "city") and rest:
         known = sorted(
-            {it.role for it in validators} if kind == "role" else occupied_cities(scenario)
+            {node.role for node in validators} if kind == "role" else occupied_cities(scenario)
         )
         hint = did_you_mean(rest, known)
         return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
+    # The selector is unknown, so look for the most helpful hint.
     known = [*(node.id for node in ledger_nodes(scenario)), "primary"]
     what = "node" if "." in selector else "validator"
     groups = {
-        getattr(it, kind): f"{kind}:{getattr(it, kind)}"
+        getattr(node, kind): f"{kind}:{getattr(node, kind)}"
         for kind in ("role", "city")
-        for it in validators
+        for node in validators
     }
     with_id = ".".join(map(names.selector, selector.rsplit(".", 1)))  # as in "East Bank.desk"
     hint = typing_hint(selector, () if "." in selector else [*known, *groups])
@@ -298,15 +309,16 @@ def _workloads(
 
 
 def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Report a workload that goes on with an account after a ``move`` has emptied it. Verbs and
-    ``trades`` follow the move, and a script names its accounts itself."""
-    left: set[str] = set()
+    """Report a workload that still uses an account after the verb ``move`` has taken its holdings
+    to another custodian. Verbs and ``trades`` follow the move, and a script names its accounts
+    itself."""
+    emptied: set[str] = set()
     for step in submissions(scenario, genesis, keys):
         if step.lane and step.type == "ACCOUNT_OPEN":
-            left.update(step.lane.accounts[:-1])
+            emptied.update(step.lane.accounts[:-1])
         if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
             continue
-        if accounts := left.intersection(names_of(step, None)):
+        if accounts := emptied.intersection(names_of(step, None)):
             problem = f"its {step.type} uses {min(accounts)}, which a `move` has emptied"
             remedy = "end the workload before the move, or leave that investor out"
             yield ScenarioError(f"workload[{step.workload}]", f"{problem}; {remedy}")

@@ -1,4 +1,8 @@
-"""Checks the ``[schedule]`` of a run of the protocol alone."""
+"""Validates a scenario's ``[schedule]``, which runs a user's protocol without ledger and clients.
+
+The schedule lists each event of the run, such as a delivery, a time-out or a restart. A Byzantine
+validator has a *twin*, a second copy whose name ends in ``TWIN``.
+"""
 
 from __future__ import annotations
 

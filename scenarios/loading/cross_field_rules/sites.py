@@ -1,4 +1,8 @@
-"""Validates entry nodes (``via``) and standby sites (``standby``)."""
+"""Validates a scenario's entry nodes (``via``) and standby sites (``standby``).
+
+An *entry node* is the node through which a party sends its transactions. A *standby site* is
+another city in which a node or party restarts after an outage.
+"""
 
 from __future__ import annotations
 

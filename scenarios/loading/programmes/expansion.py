@@ -60,15 +60,19 @@ class Programmes:
             listed = table.setdefault("series", []) if isinstance(table, dict) else None
             if not isinstance(listed, list):
                 return
-            own = {str(it.get("id")): n for n, it in enumerate(listed) if isinstance(it, dict)}
-            origin = f"genesis.series[{own[first['id']]}]" if first["id"] in own else "genesis"
+            indexes = {
+                str(entry.get("id")): n for n, entry in enumerate(listed) if isinstance(entry, dict)
+            }
+            origin = (
+                f"genesis.series[{indexes[first['id']]}]" if first["id"] in indexes else "genesis"
+            )
             shared = {key: first[key] for key in ("instrument",) if key in first}
             shared["currency"] = genesis.currency_of(first)
             for number in range(2, count + 1):
                 id_ = numbered(first["id"], number)
                 self.declared[id_] = first["id"]
-                if id_ in own:
-                    listed[own[id_]] = shared | listed[own[id_]]
+                if id_ in indexes:
+                    listed[indexes[id_]] = shared | listed[indexes[id_]]
                 else:
                     self._origins[f"genesis.series[{len(listed)}]"] = origin, id_
                     listed.append({"id": id_, **shared})
@@ -77,15 +81,19 @@ class Programmes:
         """Return the scenario with all auctions and series, and add to ``errors``. Unless the
         document was read without errors (``is_sound``), dates are unreliable: the later series then
         keep those of the first, which suffices to find the remaining errors."""
-        found = entries("workload", scenario.workload, Auction)
-        repeated = [(path, it, it.repeat) for path, it in found if it.repeat is not None]
+        auctions = entries("workload", scenario.workload, Auction)
+        repeated = [
+            (path, auction, auction.repeat)
+            for path, auction in auctions
+            if auction.repeat is not None
+        ]
         if not (repeated or self.declared) or not whole(scenario.genesis):
             return scenario
-        known = {it.id: it for it in merged(scenario).series}
+        known = {spec.id: spec for spec in merged(scenario).series}
         if not known.keys() >= self.declared.keys() | set(self.declared.values()):
             return scenario  # the conversion has reported why they are missing
         series = {id_: copy_of(known[first], id_) for id_, first in self.declared.items()}
-        workloads = [self._without_repeat(it) for it in scenario.workload]
+        workloads = [self._without_repeat(workload) for workload in scenario.workload]
         draft = replace(_with_series(scenario, series), workload=tuple(workloads))
         if not is_sound or not self._has_dates(draft):
             return draft
@@ -109,27 +117,28 @@ class Programmes:
 
     def located(self, errors: list[ScenarioError]) -> list[ScenarioError]:
         """Move the errors of copies to the file's own entries, unless the field has one already."""
-        found, paths = [], {it.path for it in errors}
+        result, paths = [], {error.path for error in errors}
         for error in errors:
             entry = _ENTRY.fullmatch(error.path)
             if entry is None or entry[1] not in self._origins:
-                found.append(error)
+                result.append(error)
                 continue
             origin, id_ = self._origins[entry[1]]
             if (path := origin + entry[2]) not in paths:
                 paths.add(path)
-                found.append(replace(error, path=path, message=f"for {id_}: {error.message}"))
-        return found
+                result.append(replace(error, path=path, message=f"for {id_}: {error.message}"))
+        return result
 
     def _has_dates(self, scenario: Scenario) -> bool:
         """Whether the calendar and the series other than the later ones are valid."""
         series = enumerate(scenario.genesis.series)
-        later = tuple(f"genesis.series[{n}]" for n, it in series if it.id in self.declared)
+        later = tuple(f"genesis.series[{n}]" for n, spec in series if spec.id in self.declared)
         errors = checked_genesis(scenario, cheap_keys(scenario))[1]
-        return bool(scenario.calendar.day) and all(it.path.startswith(later) for it in errors)
+        return bool(scenario.calendar.day) and all(error.path.startswith(later) for error in errors)
 
     def _without_repeat(self, workload: Workload) -> Workload:
-        """A workload of the file as it is loaded. To service a first series is to service all."""
+        """A workload with its ``repeat`` removed. A ``coupons`` workload that pays a programme's
+        first series gets the later ones too."""
         if isinstance(workload, Coupons):
             later = (id_ for id_, first in self.declared.items() if first in workload.series)
             return replace(workload, series=tuple(dict.fromkeys((*workload.series, *later))))
@@ -143,7 +152,10 @@ class Programmes:
         if first.series not in known:
             message = f"a repeated auction needs {first.series} in genesis.series, not in a script"
             return ScenarioError(f"{path}.series", message)
-        if first.series in (*self.declared, *(it[0].series for it in self.auctions.values())):
+        if first.series in (
+            *self.declared,
+            *(auctions[0].series for auctions in self.auctions.values()),
+        ):
             message = f"{first.series} belongs to another programme; give each its own series"
             return ScenarioError(f"{path}.series", message)
         ids = {numbered(first.id, number) for number in range(2, count + 1)}
@@ -155,12 +167,15 @@ class Programmes:
             if len(last := numbered(name, count)) > MAX_ID:
                 message = f'the id "{last}" would have more than {MAX_ID} characters'
                 return ScenarioError(f"{path}.{field}", message)
-        if schedule.timetable.date_at(max(getattr(first, it) for it in TIMES)).year > LATEST_YEAR:
+        if (
+            schedule.timetable.date_at(max(getattr(first, field) for field in TIMES)).year
+            > LATEST_YEAR
+        ):
             return ScenarioError(f"{path}.repeat", f"the auction is after the year {LATEST_YEAR}")
         times_us = [schedule.auction(number).settles for number in range(1, count + 1)]
         if times_us[-1] <= scenario.duration:
             return None
-        fitting = sum(it <= scenario.duration for it in times_us)
+        fitting = sum(time_us <= scenario.duration for time_us in times_us)
         day = schedule.timetable.date_at(times_us[-1])
         message = f"auction {count} settles on {day}, after the end of the run"
         remedy = f"raise duration, or lower count to {fitting}"
@@ -171,6 +186,8 @@ def _with_series(scenario: Scenario, copies: dict[str, SeriesSpec]) -> Scenario:
     """Complete the declared series of a scenario; the fields that they state take precedence."""
     genesis = scenario.genesis
     stated = GenesisSpec(series=genesis.series)
-    complete = {it.id: it for it in overlay(GenesisSpec(series=(*copies.values(),)), stated).series}
-    series = tuple(complete[it.id] for it in genesis.series)
+    complete = {
+        spec.id: spec for spec in overlay(GenesisSpec(series=(*copies.values(),)), stated).series
+    }
+    series = tuple(complete[spec.id] for spec in genesis.series)
     return replace(scenario, genesis=replace(genesis, series=series))

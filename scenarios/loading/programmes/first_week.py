@@ -1,4 +1,8 @@
-"""Warns of a programme whose later auctions take their weekdays from a week with a holiday."""
+"""Warns of a *programme* (an auction that repeats) whose first week has a holiday.
+
+The later auctions take their weekdays from the first. If a holiday postpones its settlement, all of
+them fall on other weekdays than the user probably meant.
+"""
 
 from __future__ import annotations
 

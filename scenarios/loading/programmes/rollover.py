@@ -1,4 +1,9 @@
-"""Warns of a programme whose bidders must pay for a new series before an old one is redeemed."""
+"""Warns of a *programme* (an auction that repeats) that settles before a redemption on the same
+day.
+
+Bidders often pay for a new series of bills with the cash from a maturing one. That fails if the
+auction settles earlier in the day than the old series is redeemed.
+"""
 
 from __future__ import annotations
 
@@ -38,11 +43,11 @@ def rollover_warnings(
 
 def _redemptions_us(scenario: Scenario) -> dict[str, int]:
     """For each series, the time at which a ``coupons`` workload begins to redeem it."""
-    keys, found = cheap_keys(scenario), dict[str, int]()
+    keys, times_us = cheap_keys(scenario), dict[str, int]()
     genesis = make_genesis(scenario, keys)
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Coupons):
             for step in of_workload(scenario, genesis, keys, index):
                 if isinstance(body := body_of(step), Redeem):
-                    found.setdefault(body.series, step.at_us)
-    return found
+                    times_us.setdefault(body.series, step.at_us)
+    return times_us

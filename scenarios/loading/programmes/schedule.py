@@ -1,8 +1,12 @@
-"""The ids, dates and terms of the later auctions and series of a programme.
+"""Computes the ids, dates and terms of the later auctions of a *programme*, an auction that
+repeats.
 
-The settlement days set the rhythm. One that is closed moves to the next business day, as a
-redemption does, and its auction is held the usual number of business days before it. So a bill that
-matures on a day of issue still does so after a holiday has moved both.
+Each auction issues a new *series* (one bond or bill), which is a copy of the first with later
+dates.
+
+The settlement days are a fixed number of weeks apart. One that is closed moves to the next business
+day, as a redemption does, and its auction is held the usual number of business days before it. So a
+bill that matures on a day of issue still does so after a holiday has moved both.
 """
 
 from __future__ import annotations
@@ -95,11 +99,14 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
         if series.instrument == "bill":
             rule = (series.terms.business_day if series.terms else None) or "following"
             issue, maturity = payment_day(issue, closed), payment_day(maturity, closed, rule)
+        # A term of whole months stays so, except for "mtb" (Market Treasury Bills).
         elif series.instrument != "mtb" and add_months(start, months) == end:
             maturity = add_months(issue, months)
         if (terms := series.all_terms()) and (first := terms.first_coupon_date):
             lead = 12 * (first.year - end.year) + first.month - end.month
-            if shift_months(end, lead, bool(terms.month_end)) == first:  # no last stub may arise
+            # A first coupon that is whole months before maturity stays so, or else the last coupon
+            # period would be irregular.
+            if shift_months(end, lead, bool(terms.month_end)) == first:
                 first = shift_months(maturity, lead, bool(terms.month_end))
             else:
                 first += self._shift(number)

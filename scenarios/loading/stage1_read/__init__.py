@@ -1,1 +1,2 @@
-"""The first stage of loading: a file with its bases, and the changes of the command line."""
+"""The first stage of loading: parses a scenario file, merges it over the files that it ``extends``,
+and applies the changes from the command line. Start at ``stage.py``."""

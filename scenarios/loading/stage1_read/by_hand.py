@@ -1,9 +1,11 @@
-"""Changes by hand: options such as ``--validators``, and commands typed into the dashboard.
+"""Applies *changes by hand* to a scenario: options such as ``--validators`` and ``--fault``, and
+commands typed into the dashboard.
 
-A scenario's expectations were written for the unchanged run, so such a change moves them to
-``expect.advisory``, where they are still judged, but decide no exit code.
-The options reach the loader among the overrides, as ``--validators=10`` and ``--fault=LINE``,
-so that everything that passes overrides on supports them.
+A scenario's expectations were written for the unchanged run. Such a change therefore *sets them
+aside*: it moves them to ``expect.advisory``, where they are still judged, but decide no exit code.
+
+The options reach the loader among the *overrides* (the ``--set`` values), as ``--validators=10``
+and ``--fault=LINE``, so that all code that passes overrides on supports them.
 """
 
 from __future__ import annotations
@@ -35,12 +37,13 @@ VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
 RATE: Final = "--rate"
 DURATION: Final = "--duration"
-"""With ``RATE``, this option changes the first workload that has a rate (``load_options``)."""
+"""``RATE`` and ``DURATION`` change the first workload that has a rate; see ``load_options``."""
 LIMIT: Final = "--limit"
 """``--limit=TEXT`` adds an expectation. It comes last, so that the other options leave it alone."""
 LIVE: Final = "--live"
 """``--live=45m`` sets a duration which, unlike a stated one, a late fault may extend."""
 DEFAULT_AT: Final = "5s"
+"""The time at which an added fault begins, unless its line states one."""
 
 
 class Note(str):
@@ -48,7 +51,8 @@ class Note(str):
 
 
 def changed_by_hand(scenario: Scenario) -> Scenario:
-    """The scenario in which only safety, money, liveness and the user's checks can fail a run.
+    """The scenario with its expectations set aside: only the checks of safety, money and liveness,
+    and the user's own checks, can fail its run.
 
     A missed step, or a missed ``balance``, ``receipts``, ``obligations``, ``refusals`` or
     ``metric``, gives the verdict ``!``, which is ``unmet`` under ``--vary``; JUnit skips its case.
@@ -88,7 +92,7 @@ def example(kind: str) -> str:
 
 
 class HandChanges:
-    """Applies the options to a raw document."""
+    """Applies the options to a parsed scenario file, and traces later errors back to them."""
 
     def __init__(self, document: dict[str, Any]) -> None:
         self._document: Final = document
@@ -168,7 +172,8 @@ class HandChanges:
         from scenarios.loading.stage1_read.fault_line import fault_table
 
         validators: list[Any] = [node.get("id") for node in tables(self._document, "validators")]
-        # In this option, a position has always gone before the id of a later newcomer.
+        # Positions of validators take precedence over the ids of nodes that join later, so the
+        # workloads that add those nodes are left out here.
         names = NodeNames.of_document({**self._document, "workload": []})
         table = names.in_fault(fault_table(line, DEFAULT_AT, validators))
         known = (*node_ids(self._document), "primary", None)
@@ -179,8 +184,8 @@ class HandChanges:
         return table
 
     def _resize(self, size: int) -> None:
-        """Drop the last validators, or add some. These get no role: as exchanges, for example,
-        they would change what the exchanges can do together."""
+        """Drop the last validators, or add some. New ones get no role, because more exchanges, for
+        example, would change what the exchanges can do together."""
         validators = tables(self._document, "validators")
         parties = tables(self._document, "genesis", "parties")
         taken = [*node_ids(self._document), *(party.get("id") for party in parties)]
@@ -202,8 +207,10 @@ class HandChanges:
         return nodes
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
-        """Report the faults of removed validators, which would hit only a party's client, and
-        removed leaders, without which everybody might lead."""
+        """Report the faults and leaders that name a validator which ``--validators`` removed.
+
+        Such a fault would hit only the client of the party with that name.
+        """
         for index, name in enumerate(scenario.consensus.leaders or ()):
             if name in self._removed:
                 message = f'{VALIDATORS} removes "{name}"; keep more validators, or change the list'

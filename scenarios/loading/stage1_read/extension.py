@@ -1,4 +1,8 @@
-"""Merges a scenario document over the one that it ``extends``."""
+"""Merges a scenario file over the one that it ``extends``.
+
+The extending file is the *variant*, and the other its *base*. Both are parsed TOML *documents*. A
+*path* such as ``validators[2].city`` names a value in a document.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +26,11 @@ _SERIAL: Final = re.compile(r"[0-9]+|(?<=-)[a-z]\b")
 
 
 class Extension:
-    """Merges tables key by key, and the arrays ``BY_ID`` entry by entry. Any other value replaces
-    that of the base, and so do the paths in ``replaced``."""
+    """The merge of one variant over its base.
+
+    Tables are merged key by key, and the arrays in ``BY_ID`` entry by entry. Any other value of the
+    variant replaces that of the base, and so do the values at the paths in ``replaced``.
+    """
 
     def __init__(self, replaced: list[str]) -> None:
         self._replaced: Final = replaced
@@ -37,7 +44,8 @@ class Extension:
 
     def inherits(self, path: str) -> bool:
         """Whether the value at a path of the merged document can come from the base."""
-        return not any(path[: it.start()] in self._own for it in re.finditer(r"[.\[]|$", path))
+        ends = (match.start() for match in re.finditer(r"[.\[]|$", path))
+        return not any(path[:end] in self._own for end in ends)
 
     def own_path(self, path: str) -> str:
         """The variant's path for a path of the merged document, whose indexes may differ."""
@@ -55,23 +63,25 @@ class Extension:
         return document
 
     def _table(self, base: dict[str, Any], own: dict[str, Any], path: str) -> dict[str, Any]:
-        found: dict[str, Any] = {}
+        table: dict[str, Any] = {}
         for key in base | own:
             place = join(path, key)
-            self._inherited.update([place] if key in base else ())
+            if key in base:
+                self._inherited.add(place)
             if key not in base or place in self._replaced:
-                found |= {key: own[key]} if key in own else {}
+                table |= {key: own[key]} if key in own else {}
             else:
                 is_merged = key in own or isinstance(base[key], dict)
-                found[key] = (
+                table[key] = (
                     self._value(base[key], own.get(key, {}), place) if is_merged else base[key]
                 )
-        return found
+        return table
 
     def _value(self, base: Any, own: Any, path: str) -> Any:
         if is_file(base) and isinstance(own, dict) and "file" not in own:
             base = {"file": base}  # the variant gives options for the base's data file
         if isinstance(base, dict) and isinstance(own, dict):
+            # Tables of different kinds, or for different files, have nothing in common to merge.
             if all(own.get(key, base.get(key)) == base.get(key) for key in ("kind", "file")):
                 return self._table(base, own, path)
         elif path in BY_ID and own and _has_ids(base) and _has_ids(own):
@@ -86,14 +96,16 @@ class Extension:
         return own
 
     def _by_id(self, base: list[Any], own: list[Any], path: str) -> list[Any]:
-        entries = {it["id"]: it for it in base}
-        unchanged = [it["id"] for it in own if it.items() <= entries.get(it["id"], {}).items()]
-        if unchanged and entries.keys() - {it["id"] for it in own}:
+        entries = {entry["id"]: entry for entry in base}
+        unchanged = [
+            entry["id"] for entry in own if entry.items() <= entries.get(entry["id"], {}).items()
+        ]
+        if unchanged and entries.keys() - {entry["id"] for entry in own}:
             text = f'"{unchanged[0]}" changes nothing, and the other entries stay; list only '
             text += f'changes, or add replace = ["{path}"] to have just these'
             self.errors.append(ScenarioError(path, text))
-        changes = {it["id"]: index for index, it in enumerate(own)}
-        untouched = [it for it in entries if it not in changes]
+        changes = {entry["id"]: index for index, entry in enumerate(own)}
+        untouched = [id_ for id_ in entries if id_ not in changes]
         merged = []
         for index, id_ in enumerate(entries | changes):
             place = f"{path}[{index}]"
@@ -110,12 +122,12 @@ def _changes_entries(value: Any, path: str) -> bool:
     if isinstance(value, dict):
         return any(key.isdecimal() for key in value)
     is_tagged = path in ("faults", "workload") and isinstance(value, list)
-    return is_tagged and any(isinstance(it, dict) and "kind" not in it for it in value)
+    return is_tagged and any(isinstance(entry, dict) and "kind" not in entry for entry in value)
 
 
 def _spelling_hint(new: str, ids: list[str]) -> str:
     """A hint at the id of which ``new`` is probably a misspelling, or ""."""
-    if any(_SERIAL.sub("#", it) == _SERIAL.sub("#", new) for it in ids):
+    if any(_SERIAL.sub("#", id_) == _SERIAL.sub("#", new) for id_ in ids):
         return ""
     return typing_hint(new, ids)
 
@@ -123,5 +135,5 @@ def _spelling_hint(new: str, ids: list[str]) -> str:
 def _has_ids(value: Any) -> bool:
     """Whether a value is an array of tables with distinct ids."""
     tables = value if isinstance(value, list) else [None]
-    ids = [it.get("id") if isinstance(it, dict) else None for it in tables]
-    return all(isinstance(it, str) for it in ids) and len(set(ids)) == len(ids)
+    ids = [table.get("id") if isinstance(table, dict) else None for table in tables]
+    return all(isinstance(id_, str) for id_ in ids) and len(set(ids)) == len(ids)

@@ -1,6 +1,7 @@
 """Reads a fault from a line of text, such as ``crash node=primary at=5s for=10s``.
 
-The line becomes a raw ``[[faults]]`` table, which is then validated like that of a file.
+Users type such lines after ``--fault`` or into the dashboard. A line becomes a *raw* table, as if
+parsed from ``[[faults]]`` in a file, and is then validated in the same way.
 """
 
 from __future__ import annotations
@@ -54,13 +55,16 @@ EXAMPLES: Final = {
 """Fields with which each kind of fault is valid in the scenario ``sandbox``."""
 
 _SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
-"""A string, or a separator within a field with its spaces. A comma before a field is none."""
+"""Matches a quoted string, or a separator within a field together with the spaces around it. A
+comma before the next ``key=`` is not such a separator."""
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 
 
 def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
-    """Read a fault for a loaded scenario; by default it begins at ``now_us``. The fault budget is
-    left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
+    """Read a fault for a loaded scenario; by default it begins at ``now_us``.
+
+    It may make more than f validators Byzantine. Raises ``ScenarioErrors``.
+    """
     validators = [validator.id for validator in scenario.validators]
     table = fault_table(text, f"{now_us}us", validators)
     fault = read_fault(table, scenario, Notation(written(scenario), {}, ()).plain)
@@ -82,7 +86,7 @@ def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault
 
 
 def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
-    """The errors of a fault as the only one of a scenario. They call it by its kind."""
+    """The errors that a fault has as the only fault of a scenario. Messages name it by its kind."""
     errors = []
     for error in problems(replace(without_business(scenario), faults=(fault,))):
         if error.path.startswith("faults"):
@@ -143,7 +147,7 @@ def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
     """Complete the table of a line that names no nodes."""
     kind = table["kind"]
     if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
-        # A call of the primary alone would change no view.
+        # A view change that only the primary asks for would not happen.
         table.setdefault("node", ALL_VALIDATORS if kind == "change-view" else "primary")
     if kind == "partition":
         half = len(validators) // 2

@@ -1,4 +1,8 @@
-"""Warns of values that lose their meaning because another part of the scenario overrides them."""
+"""Warns of values in a scenario that lose their effect because something else overrides them.
+
+For example, a file that ``extends`` another may replace the validators that the other's faults
+name, and ``genesis.balances`` overrides the balance that an account states.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +30,7 @@ def override_warnings(scenario: Scenario, source: Source) -> Iterator[str]:
         path = f"genesis.accounts[{index}].balance"
         if account.balance is None or account.id not in listed:
             continue
+        # A file may override its bases on purpose; a greater depth means a more distant base.
         if source.defining(path).depth <= source.defining("genesis.balances").depth:
             yield (
                 f'{path} has no effect, because genesis.balances also lists "{account.id}"; '

@@ -1,4 +1,9 @@
-"""Recognises the scenario files that chainsim saved, and the older behaviours that they need."""
+"""Recognises the scenario files that chainsim saved, and the older behaviours that they need.
+
+chainsim saves a scenario in each run's folder, and for each *find*: a failing run that the search
+``explore`` discovered. A later release must repeat such a run, so the loader adds the settings that
+restore the behaviour of the release that saved it.
+"""
 
 from __future__ import annotations
 
@@ -10,14 +15,15 @@ from typing import Any, Final
 from scenarios.syntax.raw import tables
 
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+"""The releases whose files run with ``ordered = false``."""
 _KEPT_RELEASES: Final = {
-    # Finds of 0.9.0 and later must still fail, and 0.13.0 repeated all of them.
+    # Finds of 0.9.0 to 0.13.0 must still fail, and all of them do under the behaviour of 0.13.0.
     **dict.fromkeys(("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"), "0.13.0"),
     "0.14.0": "0.14.0",
     "0.15.0": "0.15.0",
     "0.17.0": "0.17.0",
 }
-"""By the release that saved a file: its ``as_release``."""
+"""The release that saved a file -> the value of ``as_release`` with which the file runs."""
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
@@ -49,7 +55,7 @@ def with_header(text: str, release: str) -> str:
 
 
 def repeats_finds_of(release: str) -> bool:
-    """Whether a find of that release still fails for as long as its protocol is flawed."""
+    """Whether this release can repeat the finds of ``release``, which holds from 0.9.0 on."""
     return re.match(r"0\.[0-8]\.", release) is None
 
 
@@ -63,7 +69,7 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
         document.setdefault("ordered", False)
     if kept := _KEPT_RELEASES.get(str(release)):
         document.setdefault("as_release", kept)
-    if release == "0.13.0":  # No earlier release has the verb.
+    if release == "0.13.0":  # No earlier release has the verb `admit`.
         for table in (document, *tables(document, "workload")):
             for step in tables(table, "steps"):
                 if "admit" in step:

@@ -1,4 +1,9 @@
-"""Reads and parses a scenario file, together with the files that it ``extends``."""
+"""Reads and parses a scenario file, together with the files that it ``extends``.
+
+The extending file is a *variant* of its *base*, which may have a base in turn. A ``Source`` keeps
+this chain, so that an error at a *path* such as ``faults[0].at`` can name the right file and line.
+The file's ``schema`` number selects its ``Meanings``: the defaults and readings of that version.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +68,9 @@ class Source:
         """Doubts about the merge of this file and its bases."""
         self.document = _parse(self.text, name)
         check_depth(self.document, name)
-        self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
+        self.top_level: Final = {
+            key for key, value in self.document.items() if not isinstance(value, dict)
+        }
         """The keys that this file itself sets at the top level, other than tables."""
         self._path: Final = folder / Path(name).name
         keep_behaviour(self.document, self.text, self._path)
@@ -83,7 +90,7 @@ class Source:
         if not isinstance(named, str):
             text = 'expected one file or shipped scenario, like "base.toml" or "quick"'
             self._refuse(ScenarioError("extends", text))
-        if not isinstance(replaced, list) or not all(isinstance(it, str) for it in replaced):
+        if not isinstance(replaced, list) or not all(isinstance(field, str) for field in replaced):
             self._refuse(ScenarioError("replace", 'expected a list of fields, like ["validators"]'))
         named = with_slashes(named, folder)
         path = (folder / named).absolute() if "/" in named or named.endswith(".toml") else None
@@ -91,10 +98,12 @@ class Source:
         hint = f'; for the shipped scenario, write "{stem}"' if path and stem in shipped() else ""
         try:
             text = read_text(str(path or named))
-        except ScenarioErrors as found:
-            self._refuse(ScenarioError("extends", f"{named}: {found.errors[0].message}{hint}"))
+        except ScenarioErrors as failure:
+            self._refuse(ScenarioError("extends", f"{named}: {failure.errors[0].message}{hint}"))
         if path and path.resolve() in chain:
-            circle = " -> ".join(it.name for it in (*chain[chain.index(path.resolve()) :], path))
+            circle = " -> ".join(
+                file.name for file in (*chain[chain.index(path.resolve()) :], path)
+            )
             text = f"the files extend one another in a circle ({circle}); remove one extends"
             self._refuse(ScenarioError("extends", text + hint))
         if len(chain) > MAX_BASES:
@@ -110,7 +119,10 @@ class Source:
         self.document = extension.merged(self._base.document, self.document)
         if extension.errors:
             self._refuse(*extension.errors)
-        self.warnings = [*(f"in {named}, {it}" for it in self._base.warnings), *extension.warnings]
+        self.warnings = [
+            *(f"in {named}, {warning}" for warning in self._base.warnings),
+            *extension.warnings,
+        ]
 
     def _refuse(self, *errors: ScenarioError) -> NoReturn:
         raise ScenarioErrors(self.name, map(self.located, errors))
@@ -153,16 +165,19 @@ class Source:
         return self
 
     def _origin(self, path: str) -> tuple[int, Source, int | None]:
-        """Find the file that defines most of ``path``; return (matched steps, source, line)."""
+        """Find the file that defines the longest beginning of ``path``.
+
+        Return the number of the path's keys and indexes that it has, the file, and the line.
+        """
         from scenarios.syntax.line_numbers import line_of
 
         own_path = self._extension.own_path(path)
-        ends = [it.start() for it in re.finditer(r"[.\[]|$", own_path)]
+        ends = [match.start() for match in re.finditer(r"[.\[]|$", own_path)]
         known = sum(own_path[:end] in self._lines for end in ends)
         own = known, self, line_of(own_path, self._lines)
         if self._base is None or not self._extension.inherits(path):
             return own
-        return max(own, self._base._origin(path), key=lambda it: it[0])  # noqa: SLF001
+        return max(own, self._base._origin(path), key=lambda origin: origin[0])  # noqa: SLF001
 
 
 def check_depth(document: dict[str, Any], source: str) -> None:
@@ -235,6 +250,8 @@ def _depth(document: dict[str, Any]) -> int:
     level: list[Any] = [document]
     while level:
         depth += 1
-        values = (v for it in level for v in (it.values() if isinstance(it, dict) else it))
+        values: list[Any] = []
+        for container in level:
+            values += container.values() if isinstance(container, dict) else container
         level = [value for value in values if isinstance(value, dict | list)]
     return depth

@@ -1,4 +1,8 @@
-"""The stage that reads: it parses a file with its bases, and applies the overrides."""
+"""The first stage of loading a scenario; ``read_file`` is its entry point.
+
+It parses the file, merges it over its *bases* (the files that it ``extends``), and applies the
+*overrides* from the command line, such as ``--set seed=3``. The result is still unvalidated TOML.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from scenarios.syntax.raw import Raw
 
 
 class LoadRequest(msgspec.Struct, frozen=True):
-    """The arguments of ``load_text``."""
+    """The arguments of ``scenarios.loader.load_text``, which all stages can consult."""
 
     text: str
     name: str
@@ -30,7 +34,7 @@ class LoadRequest(msgspec.Struct, frozen=True):
 
 
 class Read(msgspec.Struct, frozen=True):
-    """A file as its user wrote it, merged over its bases and changed by the overrides."""
+    """The result of this stage: a file merged over its bases, and changed by the overrides."""
 
     request: LoadRequest
     source: Source
@@ -56,7 +60,8 @@ class Read(msgspec.Struct, frozen=True):
 
 
 def read_file(request: LoadRequest) -> Read:
-    """Raises ``ScenarioErrors`` if the text, a base or a fault's line can't be parsed."""
+    """Parse a file and apply its overrides. Raises ``ScenarioErrors`` if the text, a base or a
+    fault's line can't be parsed."""
     source = Source(request.text, request.name, request.folder)
     document = source.document
     by_hand = HandChanges(document)

@@ -1,4 +1,9 @@
-"""Lets a run outlast the faults that ``--fault`` adds, and the load of ``--rate``."""
+"""Lengthens a run so that it outlasts the faults that ``--fault`` adds, and the load of ``--rate``.
+
+The *load* is the steady stream of transactions that a workload sends. In an *open-ended* shipped
+scenario, such as ``sandbox``, it is continued around each added fault. Other scenarios keep their
+planned transactions (``plan_until``), and only get more time.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,11 @@ def fit(
     is_open_ended: bool,
     may_extend: bool,
 ) -> Scenario:
-    """Let the run outlast the added faults, and ``load_end_us`` unless that is 0."""
+    """Let the run outlast the added faults, and ``load_end_us`` unless that is 0.
+
+    ``may_extend`` is false if the user has set the duration. ``lengthened_from`` in the result
+    keeps the duration that the file stated.
+    """
     moments: list[int] = []
     needed_us = 0
     if load_end_us and may_extend:
@@ -67,8 +76,11 @@ def covering(scenario: Scenario, load_end_us: int) -> Scenario:
 
 
 def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:
-    """Warn of a limit on uptime in a run that is measured only until its last event. There, even a
-    fault within the duration widens the window, as it would in the file."""
+    """Warn of a limit on uptime if an added fault may dilute that figure.
+
+    This concerns runs that are measured only until their last event: a late fault lengthens the
+    measured time, even if it lies within the duration.
+    """
     has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
     if changes.lines and scenario.faults[1:] and not has_fixed_end:
         for limit in scenario.expect.with_advisory().metric:
@@ -80,7 +92,7 @@ def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]
 
 
 def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
-    """Continue the load past each moment. It pauses in long gaps, which are then cheap."""
+    """Continue the load past each moment. It pauses in long gaps, which then simulate quickly."""
     first = market.workload[0] if market.workload else None
     if not isinstance(first, Steady):  # replaced with --set
         return market

@@ -1,4 +1,8 @@
-"""Reads limits on figures, such as ``longest outage <= 3s``, wherever users write them."""
+"""Reads limits such as ``longest outage <= 3s``, from ``expect.metric`` or the option ``--limit``.
+
+A limit bounds a *figure*, one of a run's measurements. Users may name the figure by its *label* in
+the summary; the resulting table has its name in ``METRICS``.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +23,11 @@ _WHOLE_NUMBER: Final = re.compile(r"\d+|\d{1,3}(,\d{3})+")
 
 def read_limit(text: str) -> dict[str, Any]:
     """The table of ``expect.metric`` that a limit stands for. Raises ``ValueError``."""
-    found = _LIMIT.fullmatch(text.strip())
-    if found is None:
+    match = _LIMIT.fullmatch(text.strip())
+    if match is None:
         problem = f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}"
         raise ValueError(f"{problem}; equality is ==, and checks such as safety always run")
-    figure, op, value = found.groups()
+    figure, op, value = match.groups()
     bound = int(value.replace(",", "")) if _WHOLE_NUMBER.fullmatch(value) else value
     return _resolved({"name": figure.rstrip(), "op": op, "value": bound})
 
@@ -32,7 +36,8 @@ def _resolved(limit: dict[str, Any]) -> dict[str, Any]:
     """A limit with the name of its figure in place of a label. Raises ``ValueError``."""
     name, value = figure_named(limit["name"]), limit.get("value")
     if METRICS[name].unit == "share" and name != limit["name"] and isinstance(value, int):
-        # In millionths, "uptime >= 99" would always hold. As text, the number is refused.
+        # A whole number counts millionths, so "uptime >= 99" would nearly always hold. As text
+        # without a percent sign, validation refuses it.
         limit = limit | {"value": str(value)}
     return limit | {"name": name}
 

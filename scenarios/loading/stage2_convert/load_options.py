@@ -1,7 +1,8 @@
-"""Applies ``--rate`` and ``--duration`` to the first workload that has a rate.
+"""Applies the options ``--rate`` and ``--duration``, which turn a run into a load test.
 
-They only set plain fields, so a saved scenario repeats without them. A field that ``--set`` names
-keeps that value.
+They change the *load*: the scenario's first workload that sends transactions at a steady rate. They
+only set ordinary fields, so a saved scenario repeats without them. A field that ``--set`` names
+keeps that value. The *sandbox* is the shipped scenario for runs that name none.
 """
 
 from __future__ import annotations
@@ -23,10 +24,13 @@ from scenarios.values.units import UnitError, parse_duration, parse_rate, show_d
 from scenarios.workload.steady import MAX_SUBMISSIONS, Steady
 
 DEFAULT_US: Final = 10_000_000
+"""The length of the load without ``--duration``."""
 MIN_US: Final = 2_000_000
-"""A shorter load ends before its latency has settled, so that even a light one seems too high."""
+"""The minimum length of the load. In less time, latency doesn't settle, so even a light load would
+seem too high."""
 SANDBOX_WINDOW: Final = 512
-"""With the usual 64 open requests, the sandbox's clients could send only about 800 a second."""
+"""The open requests that each client of the sandbox may have under ``--rate``. With the usual 64,
+the clients could send only about 800 a second."""
 WINDOW: Final = "genesis.policies.request_window"
 _BARE_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?")
 

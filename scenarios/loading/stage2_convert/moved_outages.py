@@ -1,4 +1,8 @@
-"""Changes the outages of a loaded scenario, without reading its data files and workloads again."""
+"""Changes the targets and times of a loaded scenario's outages, such as crashes.
+
+This is a fast path for trying many outages on one scenario: it gives the result of loading the file
+with overrides such as ``faults[0].at=5s``, without reading its data files and workloads again.
+"""
 
 from __future__ import annotations
 
@@ -31,14 +35,17 @@ def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario 
     for setting in map(overrides.parse_setting, settings):
         match overrides.parse_path(setting.path):
             case "faults", int(index), "node" | "nodes" | "at" | "for" as field:
-                for target in ("node", "nodes") if field.startswith("node") else ():
-                    tables[index].pop(target, None)  # an owner has become a list of nodes
+                if field.startswith("node"):
+                    # Loading may have turned `node`, if it named an owner, into `nodes`.
+                    tables[index].pop("node", None)
+                    tables[index].pop("nodes", None)
                 tables[index][field] = overrides.parse_value(setting.value)
             case _:
                 return None
     timetable = timetable_of(scenario, drawn=False)
 
     def plain(unit: str, value: Any, _path: str) -> Any:
+        """Convert a date and time on a business day to the time since the run's start."""
         moment = parse_moment(value) if unit == "time" else None
         if moment is None or not is_business_day(moment.date(), timetable.closed):
             return value

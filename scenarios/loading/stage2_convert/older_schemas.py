@@ -1,8 +1,9 @@
-"""The defaults that schemas 1 to 5 guess from other parts of a file. They must never change.
+"""Guesses the defaults of scenario files with ``schema = 1`` to 5. These guesses must never change.
 
-A day lasts 20 seconds, and the first one begins 500 ms into the run. But if only verbs ask for
-business days, the loader first tries days of 24 hours. It loads the file again with short days if
-the run lasts less than a day and seems to need a later one.
+In such files, a business day is *short* by default: it lasts 20 virtual seconds, and the first one
+begins 500 ms into the run. But if only *verbs* (steps such as ``issue``) ask for business days, the
+loader first tries *real* days of 24 hours. It loads the file again with short days if the run lasts
+less than a day and seems to need a later one.
 
 From schema 6 on, no default depends on an unrelated part of the file.
 """
@@ -31,7 +32,8 @@ class _NeedsShortDays(Exception):
 
 
 class DayGuess:
-    """The length of days that only verbs asked for, during one attempt to load a file."""
+    """Tracks whether one attempt to load a file is trying real days, and ends it if they don't
+    fit."""
 
     def __init__(self, *, may_be_real: bool) -> None:
         self._may_be_real = may_be_real
@@ -46,12 +48,13 @@ class DayGuess:
             self._is_trial = True
 
     def keep_if_long(self, scenario: Scenario) -> None:
-        """A run of a day or more keeps real days."""
+        """Settle on real days if the run lasts a day or more."""
         if self._is_trial and whole(scenario.duration) and whole(scenario.calendar):
             self._is_trial = scenario.duration < scenario.calendar.day
 
     def confirm(self, document: Raw, *, has_errors: bool) -> None:
-        """End the attempt if the run may need a later day, for an offer, date or workload."""
+        """Raises ``_NeedsShortDays`` if real days are still on trial, and the file has errors or a
+        workload that may wait for a later day."""
         kinds = (workload.get("kind") for workload in tables(document, "workload"))
         if self._is_trial and (has_errors or any(kind not in _UNDATED for kind in kinds)):
             raise _NeedsShortDays

@@ -1,6 +1,7 @@
-"""Refuses a run that is too long to simulate to its end, before anything lists its days.
+"""Refuses a scenario that is too long to simulate to its end, before any code lists its days.
 
-Idle time costs nothing, so a long duration alone is valid. Only work on every day makes it absurd.
+Idle virtual time costs nothing, so a long duration alone is valid. A limit applies only if
+something happens on every business day.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ def length_problem(scenario: Scenario) -> str:
         years = MAX_DURATION_US // (365 * CLOCK_DAY_US)
         return f"the limit is {years:,} years; shorten the run"
     day_us = scenario.calendar.day
-    # A saved test keeps its generous plan, but simulates only the time that it used.
+    # A scenario that a test saved may plan far beyond its duration, which alone is simulated.
     planned_us = min(scenario.plan_until or scenario.duration, scenario.duration)
     # Validation reports a day without length.
     if not day_us or planned_us // day_us <= MAX_WORKING_DAYS:
@@ -46,8 +47,10 @@ def length_problem(scenario: Scenario) -> str:
 def _limit_on_days(scenario: Scenario) -> int | None:
     """The maximum number of business days; None if nothing happens on each of them."""
     workloads = scenario.workload
-    if any(isinstance(it, Days | Commodity) and it.count is None for it in workloads):
+    if any(
+        isinstance(workload, Days | Commodity) and workload.count is None for workload in workloads
+    ):
         return MAX_WORKING_DAYS
-    if scenario.calendar.hours or any(isinstance(it, Coupons) for it in workloads):
+    if scenario.calendar.hours or any(isinstance(workload, Coupons) for workload in workloads):
         return MAX_LISTED_DAYS
     return None

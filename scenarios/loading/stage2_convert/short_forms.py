@@ -1,4 +1,8 @@
-"""Expands the short forms of a hand-written market: ``steps``, and a brief genesis.
+"""Expands the short forms that a hand-written scenario may use.
+
+Top-level ``steps`` become workloads: one for the *verbs* (actions such as ``pay``), and a *script*
+for plain transactions. A party's ``balance`` becomes an account, and a *series* (one issue of a
+bond or commodity) gets default terms.
 
 A loaded scenario has only the long forms. Errors are traced back to what the file contains.
 """
@@ -137,10 +141,10 @@ class ShortForms:
             if workload.get("kind") != "verbs":
                 continue
             for path, verb in placed_tables(workload, "steps", f"{place}."):
-                found = source.located(ScenarioError(self.written_path(path), ""))
-                if found.line is not None:
-                    name = Path(found.file or source.name).name
-                    verb.setdefault("origin", f"{name}, line {found.line}")
+                origin = source.located(ScenarioError(self.written_path(path), ""))
+                if origin.line is not None:
+                    name = Path(origin.file or source.name).name
+                    verb.setdefault("origin", f"{name}, line {origin.line}")
 
     def complete_validators(self) -> None:
         """Give each validator that the file names by its party that party's role, name and city."""
@@ -159,8 +163,9 @@ class ShortForms:
                     validator.setdefault(key, party[key])
 
     def with_long_genesis(self, scenario: Scenario, copies: Collection[str]) -> Scenario:
-        """Turn the parties' balances into accounts, and complete the terms of series. The series
-        in ``copies`` get their terms from their programme instead."""
+        """Turn the parties' balances into accounts, and complete the terms of series. The series in
+        ``copies`` are left alone, since they belong to a repeated auction and copy its first
+        one."""
         own = scenario.genesis
         if not whole((own.parties, own.accounts, own.series)):
             return scenario
@@ -173,6 +178,10 @@ class ShortForms:
         return replace(scenario, genesis=replace(scenario.genesis, series=series))
 
     def _with_accounts(self, scenario: Scenario) -> Scenario:
+        """Give a cash account to each party that states a balance, or gets one by default.
+
+        An exchange (role ``vasp``) that gets an account this way is also licensed by default.
+        """
         own, market = scenario.genesis, merged(scenario)
         known = {party.id: party for party in market.parties}
         existing = {account.id for account in market.accounts}

@@ -1,4 +1,10 @@
-"""The stages that convert: ``expand`` completes the document, and ``convert`` makes its structs."""
+"""The second stage of loading a scenario: from the *document* (parsed TOML) to a typed
+``Scenario``.
+
+``expand`` writes out the document's short forms, and reads its data files. ``convert`` then builds
+the structs field by field, and applies options such as ``--rate``. Both collect their errors, so
+that the user sees all at once.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +56,7 @@ _HOMES: Final[Homes] = {
     "replace": [""],
     "steps": ["", "schedule"],
 }
+"""Key -> the tables in which it is valid ("" is the top level), for hints at misplaced keys."""
 
 LoadBase = Callable[[Source], Scenario]
 """Loads a base as a scenario of its own. Raises ``ScenarioErrors``."""
@@ -172,7 +179,11 @@ def convert(expanded: Expanded) -> Converted:
     notation.times.add_default_times()
 
     # A top-level key that the file already has there was not misplaced.
-    homes = {key: it for key, it in _HOMES.items() if it[0] or key not in read.source.top_level}
+    homes = {
+        key: tables
+        for key, tables in _HOMES.items()
+        if tables[0] or key not in read.source.top_level
+    }
     converter = Converter(FAMILIES, notation.plain, homes)
     scenario: Scenario = converter.struct(Scenario, read.document)
     for error in converter.errors:
@@ -204,8 +215,11 @@ def convert(expanded: Expanded) -> Converted:
 
 
 def _refuse_endless(scenario: Scenario, read: Read) -> None:
-    """Raises ``ScenarioErrors`` at once, because validation would go through all the days. A test
-    or a user who ends the run may give any duration, and a stored run always opens."""
+    """Raises ``ScenarioErrors`` for a run that is too long, before validation goes through its
+    days.
+
+    A run that a test or a user stops may have any duration, and a stored run must always open.
+    """
     if read.request.is_stored or not read.request.runs_to_end:
         return
     if problem := length_problem(scenario):
@@ -231,8 +245,11 @@ def _expand_workloads(
 
 
 def _state_clock(read: Read, short: ShortForms, load_base: LoadBase) -> None:
-    """Write the length of a day and the first day's start into the document, as schema 6 means
-    them. What a variant inherits keeps the meaning that it has in its base."""
+    """Write the length of a day and the first day's start into the document.
+
+    From schema 6 on (``real_clock``), a day has 24 hours and the first begins at time 0. A value
+    that a file inherits through ``extends`` keeps the meaning that it has in that base.
+    """
     document = read.document
 
     def has_real_clock(source: Source | None) -> bool:

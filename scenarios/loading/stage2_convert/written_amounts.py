@@ -1,4 +1,8 @@
-"""Restores the user's spelling of an amount in errors, which only see the rewritten amount."""
+"""Makes errors quote an amount as the user wrote it.
+
+The loader rewrites an amount such as "Rs 5 crore" in plain notation before validating it. The
+original texts are noted first, and later put back into messages that end in ``got "…"``.
+"""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The third stage of loading: it completes a converted scenario, and applies ``validation``."""
+"""The third stage of loading: completes a converted scenario, and applies ``cross_field_rules``."""

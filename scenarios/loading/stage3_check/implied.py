@@ -1,6 +1,9 @@
-"""Writes into a genesis what schema 3 derives from the rest of the scenario.
+"""Adds to a scenario's genesis the values that follow from the rest of it, from ``schema = 3`` on.
 
-This happens once, when the scenario loads. Its chain then stays the same when a search or a
+These are the cash account that pays for each securities account's purchases, and the dollar rate at
+which opening holdings count towards ``programme_cap``, the limit on all that is issued.
+
+This happens once, when the scenario loads. Its genesis then stays the same when a search or a
 deployment replaces the workloads.
 """
 
@@ -39,7 +42,7 @@ def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
     errors, rated = [], []
     if meanings.opening_holdings_count and (uncounted := uncounted_series(scenario)):
         genesis = make_genesis(scenario, keys)
-        for series in (it for it in genesis.series if it.id in uncounted):
+        for series in (candidate for candidate in genesis.series if candidate.id in uncounted):
             if rate_e4 := _opening_rate(scenario, genesis, series):
                 rated.append(SeriesSpec(id=series.id, per_usd=Decimal(rate_e4) / UNIT_E4))
             else:
@@ -62,17 +65,23 @@ def with_workloads(scenario: Scenario, workloads: Iterable[Workload]) -> Scenari
     if not has_new_defaults(scenario):
         return scenario
     own, usual = scenario.genesis, usual_cash_accounts(merged(scenario).accounts)
-    kept = (replace(it, cash_account=usual.get(it.id, it.id)) for it in _cash_accounts(scenario))
-    return replace(scenario, genesis=replace(own, accounts=by_key(own.accounts, kept, "id")))
+    stated = (
+        replace(account, cash_account=usual.get(account.id, account.id))
+        for account in _cash_accounts(scenario)
+    )
+    return replace(scenario, genesis=replace(own, accounts=by_key(own.accounts, stated, "id")))
 
 
 def uncounted_series(scenario: Scenario) -> list[str]:
     """If a scenario states a cap, the series with opening holdings that have no stated rate."""
     if scenario.genesis.policies.programme_cap is None:
         return []
-    held = {it.asset for it in cheap_genesis(scenario).balances}
-    unrated = (it for it in merged(scenario).series if (it.per_usd, it.pkr_per_usd) == (None, None))
-    return [it.id for it in unrated if it.id in held]
+    held = {balance.asset for balance in cheap_genesis(scenario).balances}
+    return [
+        series.id
+        for series in merged(scenario).series
+        if series.per_usd is None and series.pkr_per_usd is None and series.id in held
+    ]
 
 
 def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
@@ -82,23 +91,30 @@ def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
         return UNIT_E4
     steps = outline(context_of(scenario, genesis, cheap_keys(scenario)))
     planned = (body for _, body in steps if isinstance(body, FxFixing))
-    rates = [
-        *((it.date, it.rate_e4, it.currency) for it in genesis.fx_fixes),
-        *((it.date, it.rate_e4, it.currency) for it in planned),
+    fixings = [
+        *((fix.date, fix.rate_e4, fix.currency) for fix in genesis.fx_fixes),
+        *((fix.date, fix.rate_e4, fix.currency) for fix in planned),
     ]
-    own = sorted(it[:2] for it in rates if (it[2] or genesis.currency) == series.currency)
-    known = [it for it in own if it[0] <= series.issue_date] or own[:1]
+    rates = sorted(
+        (day, rate_e4)
+        for day, rate_e4, currency in fixings
+        if (currency or genesis.currency) == series.currency
+    )
+    known = [(day, rate_e4) for day, rate_e4 in rates if day <= series.issue_date] or rates[:1]
     return known[-1][1] if known else 0
 
 
 def _cash_accounts(scenario: Scenario) -> list[AccountSpec]:
-    """Entries for the accounts whose purchases one account pays for, which is not the usual one."""
+    """Entries that set ``cash_account`` for each account whose purchases the workloads pay from a
+    single account, if that is not the default one."""
     accounts = merged(scenario).accounts
     usual, paying = usual_cash_accounts(accounts), paying_accounts(accounts, scenario.workload)
     return [
-        AccountSpec(id=it.id, owner=it.owner, custodian=it.custodian, cash_account=payers[0])
-        for it in accounts
-        if it.cash_account is None
-        and len(payers := paying.get(it.id, [])) == 1
-        and payers[0] != usual.get(it.id, it.id)
+        AccountSpec(
+            id=account.id, owner=account.owner, custodian=account.custodian, cash_account=payers[0]
+        )
+        for account in accounts
+        if account.cash_account is None
+        and len(payers := paying.get(account.id, [])) == 1
+        and payers[0] != usual.get(account.id, account.id)
     ]
