@@ -12,7 +12,7 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import time_scale
 from chainsim.report.wording.settlements.parties import shared_scale
-from chainsim.results.figures.money.subjects import in_turns
+from chainsim.results.figures.money.subjects import interleaved
 from chainsim.results.values.money.totals import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.prose import sentences
@@ -84,7 +84,7 @@ def _worst_first(found: Settlements, lines: Iterable[Line]) -> list[Line]:
     """Merges the rankings of all assets. Their values can't be compared, so they take turns."""
     rankings = [list(own) for _, own in groupby(lines, attrgetter("asset"))]
     return sorted(
-        in_turns(rankings),
+        interleaved(rankings),
         key=lambda it: (not _is_hit(it), not (_is_hit(it) or it.delayed), it.asset in found.units),
     )
 

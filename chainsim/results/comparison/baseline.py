@@ -63,7 +63,7 @@ class Join:
         for row in table.rows:
             position_by_account = {account: next(positions) for account in row.amounts}
             is_unexcused = row.is_void and any(map(shares.get, position_by_account.values()))
-            shown = _unexcused(row) if is_unexcused else row
+            shown = _as_failure(row) if is_unexcused else row
             comparisons = {
                 account: other
                 for account, n in position_by_account.items()
@@ -206,7 +206,7 @@ class Join:
         return replace(row, comparisons={account: lost}) if lost else row
 
 
-def _unexcused(row: Movement) -> Movement:
+def _as_failure(row: Movement) -> Movement:
     """Turns a void row into a failure. The scenario expects its refusal, but without faults it
     would have settled."""
     assert row.ending is not None

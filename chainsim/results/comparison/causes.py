@@ -349,8 +349,12 @@ class Causes:
         until_us = close.disturbed.at_us if close else self._deadline_us(pair)
         root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
-            explanation = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
-            explanation = explanation or self._through(pair, relations.holders(pair, self._limited))
+            explanation = self._lack_of_funds(pair) or self._cause_via_keys(
+                pair, relations.named(pair)
+            )
+            explanation = explanation or self._cause_via_keys(
+                pair, relations.holders(pair, self._limited)
+            )
         kind: Kind = "race" if close else "deadline" if code or is_given_up else "unfinished"
         cause = explanation or _cause(kind, pair, root)
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
@@ -432,8 +436,8 @@ class Causes:
     def _cause_elsewhere(self, pair: Pair) -> Cause:
         """The cause of a difference that other steps explain, or else the root of its delay."""
         cause = self._lack_of_funds(pair)
-        for keys in relations.circles(pair, self._limited):
-            cause = cause or self._through(pair, keys)
+        for keys in relations.dependency_keys(pair, self._limited):
+            cause = cause or self._cause_via_keys(pair, keys)
         root = self._delays.root(pair) if pair.is_late else None
         return cause or self._redated_delivery(pair) or root or _cause("unknown", pair)
 
@@ -479,7 +483,7 @@ class Causes:
         swap = slow, fast, self._run.requests.history, self._faults
         return swapped_by_leader(*swap) or swapped_by_split(*swap)
 
-    def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
+    def _cause_via_keys(self, pair: Pair, keys: list[Key]) -> Cause | None:
         return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
 
     def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:

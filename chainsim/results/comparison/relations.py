@@ -25,7 +25,7 @@ from scenarios.workload import Submission
 
 _UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
 """The outcomes of a step or deal that a lack of funds can explain."""
-_OF_ALL: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
+_GLOBAL_KEYS: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
 """The keys of the steps that can change any later step's outcome without naming it."""
 
 
@@ -147,12 +147,12 @@ def _unlicensed(pair: Pair) -> list[Key]:
     ]
 
 
-def circles(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
+def dependency_keys(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
     yield _unlicensed(pair)
     yield shares(pair.step, [("account", posting.account) for posting in pair.undisturbed.postings])
     yield from (sale_of(pair.step), _holdings_taken(pair, limited))
-    yield from (named(pair), holders(pair, limited), accounts(pair), _OF_ALL)
+    yield from (named(pair), holders(pair, limited), accounts(pair), _GLOBAL_KEYS)
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:

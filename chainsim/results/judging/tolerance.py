@@ -21,7 +21,7 @@ def voters_of(summary: RunSummary) -> Voters:
     return summary.service.voters or recorded_voters(summary)
 
 
-def shielding(summary: RunSummary) -> list[FaultLine]:
+def censoring_faults(summary: RunSummary) -> list[FaultLine]:
     """The faults that censored a request for long, or faked its result.
 
     All validators of such a fault count against the tolerance, even those that never led and so

@@ -71,7 +71,7 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
     Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
     try:
-        folder = _found(argument, runs, taken)
+        folder = _search(argument, runs, taken)
     except OSError as error:
         raise RunNotFound(f"can't read {error.filename}: {error.strerror}") from error
     _refuse_newer(folder)
@@ -133,7 +133,7 @@ def _refuse_newer(folder: Path) -> None:
         )
 
 
-def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
+def _search(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if means_last(argument, runs):
         return _last(runs)
     as_path = Path(argument)

@@ -107,7 +107,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
             line = _as_written(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
                 line, start_us = _as_sent(line, steps[0].plan, day_us)
-                line = _judged(line, steps, receipts, movements[steps[0].step], refusals)
+                line = _with_outcome(line, steps, receipts, movements[steps[0].step], refusals)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
                     minutes = round(delay_us * CLOCK_DAY_US / (day_us * MINUTE_US), 3)
@@ -191,7 +191,7 @@ def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, in
     return replace(line, source=source, target=target, ledger_id=id_, due_us=first.at_us), start_us
 
 
-def _judged(
+def _with_outcome(
     line: LogLine,
     steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],

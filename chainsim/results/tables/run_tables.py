@@ -65,12 +65,14 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def of_workload(self) -> Tables:
         """A copy of the tables without the requests that faults send."""
-        return self._of(self.by_workload.keys() - {None})
+        return self._only_workloads(self.by_workload.keys() - {None})
 
     @lazy
     def of_main_workload(self) -> Tables:
         """A copy of the tables with only the requests of the largest workload."""
-        return self._of({workload for workload, _ in self.of_workload.by_workload.most_common(1)})
+        return self._only_workloads(
+            {workload for workload, _ in self.of_workload.by_workload.most_common(1)}
+        )
 
     @lazy
     def of_load(self) -> Tables:
@@ -83,7 +85,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The number of requests by the index of the workload that plans them."""
         return Counter(row.workload for row in self.requests.rows)
 
-    def _of(self, workloads: set[int | None]) -> Tables:
+    def _only_workloads(self, workloads: set[int | None]) -> Tables:
         if workloads == self.by_workload.keys():
             return self
         rows = [row for row in self.requests.rows if row.workload in workloads]

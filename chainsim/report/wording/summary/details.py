@@ -19,7 +19,7 @@ from chainsim.report.wording.story.facts import Story
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.report.wording.summary.validator_rows import faulty_validators
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.tolerance import shielding, voters_of
+from chainsim.results.judging.tolerance import censoring_faults, voters_of
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
@@ -111,7 +111,7 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
     caught = {node for watcher in summary.watchers for node in watcher.liars}
     if unproven := sorted(acted - caught - set(summary.culprits)):
         yield Row("no proof", f"against {node_names(unproven)}")
-    for fault in shielding(summary):
+    for fault in censoring_faults(summary):
         idle = [deeds.node for deeds in fault.deeds or () if not deeds.has_led]
         backers = [node for node in idle if node not in (*acted, *summary.culprits)]
         if backers and traits_of(fault.behaviour).AS_PRIMARY:

@@ -11,7 +11,7 @@ from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import gravely_censored, outcome_of
-from chainsim.results.judging.tolerance import shielding, voters_of, worst_coalition
+from chainsim.results.judging.tolerance import censoring_faults, voters_of, worst_coalition
 from chainsim.results.values.service.periods import Outage, Period
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
@@ -123,7 +123,7 @@ def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
     violated = outcome_of(summary).violated
     began = [fault for fault in summary.effective_faults if fault.began]
     faults = [fault for fault in began if fault.behaviour or (violated and fault.hostile)]
-    faults += shielding(summary)
+    faults += censoring_faults(summary)
     if "safety" in violated and not faults and scenario and not conduct(scenario).remembers_votes:
         # With these settings, a restart makes a validator forget its votes.
         faults = [fault for fault in began if fault.kind in ("crash", "restart")]

@@ -354,7 +354,7 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
                 if part.account in part.row.blocked_by and part.origin != "faults":
                     omits_blocked = True  # an authority meant it not to settle
                 else:
-                    verdicts.add(_judged(part, table, stopped))
+                    verdicts.add(_completion_for(part, table, stopped))
     # ``Completion`` lists the verdicts in order of precedence.
     return min(verdicts, key=get_args(Completion).index), omits_blocked
 
@@ -384,7 +384,7 @@ def _decided_us(row: Movement) -> int:
     return min(filter(None, (row.due.at_us, row.ended_us)), default=row.plan.at_us or 0)
 
 
-def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
+def _completion_for(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
     """The verdict on the day's settlement that follows from a failed or late row.
 
     Without ``expect.beside``, it is unknown whether the faults caused that. The objective is missed

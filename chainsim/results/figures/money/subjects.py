@@ -109,7 +109,7 @@ def late_coupon_days(rows: Iterable[Movement], day_us: int) -> int:
     return sum(-(-us // day_us) for us in longest_us.values())  # each rounded up
 
 
-def in_turns(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
+def interleaved(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
     """Merge rankings whose values can't be compared: all first places, then all second ones."""
     return filter(None, chain.from_iterable(zip_longest(*rankings)))
 
@@ -128,7 +128,7 @@ def _worst(rows: Sequence[Movement], day_us: int, by_value: bool) -> Iterator[Ob
         value = row.value if by_value else row.amounts.get
         keys = ((-wait_us, -(value(account) or 0), place, account) for account in row.amounts)
         ranks[row.asset if by_value else ""] += nsmallest(MAX_WORST, keys)
-    turns = in_turns(nsmallest(MAX_WORST, keys) for keys in ranks.values())
+    turns = interleaved(nsmallest(MAX_WORST, keys) for keys in ranks.values())
     for *_, place, account in islice(turns, MAX_WORST):
         yield _listed(rows[place], account, day_us)
 

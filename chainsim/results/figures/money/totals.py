@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.money.loss_attribution import setbacks_of, short_borrowers
 from chainsim.results.figures.money.overtime import extension_of
-from chainsim.results.figures.money.subjects import in_turns, limit_of, summarise
+from chainsim.results.figures.money.subjects import interleaved, limit_of, summarise
 from chainsim.results.tables.settlements.liquidity import PartyDay
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -232,4 +232,4 @@ def _largest_usage(table: SettlementTable) -> tuple[Usage, ...]:
     for need in usage(table):
         by_currency[need.currency].append(need)
     rank = attrgetter("extra", "used")
-    return tuple(in_turns(nlargest(MAX_PARTIES, needs, rank) for needs in by_currency.values()))
+    return tuple(interleaved(nlargest(MAX_PARTIES, needs, rank) for needs in by_currency.values()))

@@ -83,7 +83,7 @@ class ForkFinder:
         if split is not None:
             unsafe = unsafe_quorum([self.logs.epochs.at(split)])
             return replace(self._fork_in(tree, split), unsafe_quorum=unsafe)
-        tree = tree.as_held(self._divergences.blocks, self._divergences.tips)
+        tree = tree.with_diverged_blocks(self._divergences.blocks, self._divergences.tips)
         if (split := tree.split_height()) is None:
             return None
         # A diverged ledger is a fork only for as long as running validators disagree.

@@ -121,7 +121,7 @@ class BlockTree:
             count = len(block.batch.requests)
             yield Executed(*first, header.height, *hashes, count, False, block), block
 
-    def as_held(
+    def with_diverged_blocks(
         self, wrong: Mapping[Digest, Diverged], tips: Mapping[NodeId, Diverged]
     ) -> BlockTree:
         """A copy of a tree without a fork, in which diverged validators hold their own blocks."""

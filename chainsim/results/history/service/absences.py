@@ -111,7 +111,7 @@ class Absences:
             first_us = min(first_us, left_us + self._back_off_us)
         return first_us
 
-    def are_some(self, nodes: Collection[NodeId]) -> bool:
+    def are_only_some_clients(self, nodes: Collection[NodeId]) -> bool:
         """Whether ``nodes`` are all clients, and yet leave out some user."""
         are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
         return are_clients and not self.users.issubset(nodes)
@@ -123,9 +123,9 @@ class Absences:
     def read(self, service: Service) -> dict[NodeId, list[Absence]]:
         """Each client's absences, in order. A wait in an outage or overload is not its own."""
         served, now_us = ~service.of_network.spans("saturated", *OUTAGE_STATES), service.length_us
-        return {node: [*self._of(node, now_us, served)] for node in sorted(self._changes)}
+        return {node: [*self._absences_of(node, now_us, served)] for node in sorted(self._changes)}
 
-    def _of(self, node: NodeId, now_us: int, served: Spans) -> Iterator[Absence]:
+    def _absences_of(self, node: NodeId, now_us: int, served: Spans) -> Iterator[Absence]:
         oldest_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
         waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_us, now_us)))
         obstacle, from_us, began_by = None, 0, None

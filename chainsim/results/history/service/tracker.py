@@ -198,8 +198,12 @@ class ServiceTracker:
             for fault in reversed(self._history.faults):
                 end_us = fault.until_us or NEVER_US
                 covers = fault.from_us <= stall.from_us < end_us - long_us and end_us <= resumed_us
-                if covers and fault.kind in DEGRADING and not self.absences.are_some(fault.nodes):
-                    if self.censors.is_selective(fault.index) or self._is_users(fault.index):
+                if (
+                    covers
+                    and fault.kind in DEGRADING
+                    and not self.absences.are_only_some_clients(fault.nodes)
+                ):
+                    if self.censors.is_selective(fault.index) or self._is_user_written(fault.index):
                         break  # it may have done no harm until this request was sent
                     # The last result proves that the service worked up to and at that instant.
                     from_us = max(self._last_onset_us(stall), served_us[index - 1] + 1)
@@ -213,10 +217,10 @@ class ServiceTracker:
             fault.from_us
             for fault in self._history.faults
             if fault.from_us <= stall.from_us < (fault.until_us or NEVER_US)
-            and not self.absences.are_some(fault.nodes)
+            and not self.absences.are_only_some_clients(fault.nodes)
         )
 
-    def _is_users(self, index: int) -> bool:
+    def _is_user_written(self, index: int) -> bool:
         """Whether a fault is a Byzantine behaviour that a user of chainsim wrote."""
         fault = self._fault(index)
         return isinstance(fault, ByzantineFault) and is_users(fault.behaviour)
@@ -227,7 +231,7 @@ class ServiceTracker:
         attacks = Spans.merged(
             (fault.from_us, fault.until_us or NEVER_US)
             for fault in self._history.faults
-            if fault.kind == "byzantine" and self._is_users(fault.index)
+            if fault.kind == "byzantine" and self._is_user_written(fault.index)
         )
         return sum(service.counted_us(*span) for span in attacks & service.spans("serving"))
 

@@ -55,7 +55,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for verb, rows in verbs.steps.items():
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
-        outcome = replace(outcome, leftovers=tuple(_lasting(outcome.leftovers, facts)))
+        outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
@@ -119,7 +119,7 @@ def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
         yield Remark("old-account", text)
 
 
-def _lasting(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
+def _remaining_leftovers(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
     """Yields what a move left behind, except reserved amounts that their trades have since used."""
     for left in leftovers:
         if left.kind != "reserved":
