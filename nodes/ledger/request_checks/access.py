@@ -1,9 +1,12 @@
 """Access control: reads roles.csv and enforces it for every transaction type.
 
-A row names initiators, co-signers, the licence states in which the transaction is allowed, and
-whether it works while the ledger is paused; ``|`` separates alternatives. The licence column
-applies to VASPs, and to investors whose custodian is a VASP. Checks come in the order role, pause,
-licence, co-signers.
+A row says which roles may send a type, who must co-sign it, in which licence states it is allowed,
+and whether it works while the ledger is paused; ``|`` separates alternatives. The licence column
+applies to licensed exchanges (virtual asset service providers, VASPs), and to the investors whose
+accounts they keep. Checks come in the order role, pause, licence, co-signers.
+
+The roles have Pakistani names: ``sbp`` is the central bank, ``mof`` the ministry of finance, and
+``pvara`` the regulator of exchanges.
 """
 
 from __future__ import annotations
@@ -78,6 +81,7 @@ def check(ctx: TxContext, type_name: str, body: Body) -> None:
     """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
     sender = ctx.sender
     row = row_for(type_name, sender.role)
+    # Validators and minters of a cash token have rights in addition to those of their role.
     if row is None and validators.is_member(ctx, sender.id):
         row = row_for(type_name, "validator")
     if row is None and ctx.get((MINTER, sender.id)) is not None:

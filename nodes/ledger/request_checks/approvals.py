@@ -1,8 +1,9 @@
-"""Co-signatures that are collected before the request exists.
+"""Checks approvals: co-signatures that are collected before the request exists.
 
-A co-signature on a ``Request`` covers its number, which the sender's later requests make unusable.
-An approval covers chain, sender, content, a nonce and a deadline instead, and travels inside the
-transaction. The state records each approved transaction that succeeded, so none succeeds twice.
+An ordinary co-signature on a ``Request`` covers the request's number, so it becomes useless once
+the sender sends another request. An approval covers chain, sender, content, a nonce and a deadline
+instead, and travels inside the transaction. The state records each approved transaction that
+succeeded, so none succeeds twice.
 """
 
 from __future__ import annotations
@@ -34,16 +35,20 @@ def with_approvers(ctx: TxContext, transaction: Transaction) -> TxContext:
     if block.time_us > approvals.deadline_us:
         raise Refused(E_LATE, "the approvals have expired")
     signers = {party.id: party for party in ctx.cosigners}
-    for each in approvals.signatures:
-        party = ctx.party(each.party)
+    for approval in approvals.signatures:
+        party = ctx.party(approval.party)
         if party is None:
-            raise Refused(E_KEY, f"{each.party} approved, but is not a registered party")
+            raise Refused(E_KEY, f"{approval.party} approved, but is not a registered party")
         key: bytes | None = party.public_key
+        # A sender can approve only the rotation of its own key, and does so with the new key.
         if party.id == ctx.sender.id:
             key = body.new_public_key if isinstance(body, KeyRotate) else None
-        if each.public_key != key:
+        if approval.public_key != key:
             raise Refused(E_KEY, f"the approval of {party.id} is not under its registered key")
-        if not (block.verifier and block.verifier.verify(each.public_key, digest, each.signature)):
+        if not (
+            block.verifier
+            and block.verifier.verify(approval.public_key, digest, approval.signature)
+        ):
             raise Refused(E_KEY, f"the approval of {party.id} has an invalid signature")
         signers[party.id] = party
     approved = TxContext(block, ctx.sender, tuple(signers.values()))

@@ -1,6 +1,8 @@
-"""Checks the units that a sender declared for a transaction's amounts (``Transaction.units``).
+"""Checks the units in which a sender declared a transaction's amounts (``Transaction.units``).
 
-Such amounts are quantities of one series: in its currency as face value, or counted by its id.
+These amounts are quantities of one series (a bond, bill or commodity). For a bond or bill, the unit
+may be its currency, meaning face value, or the id of the series. For a commodity, only the id is
+valid.
 """
 
 from __future__ import annotations
@@ -24,6 +26,6 @@ def check(ctx: TxContext, body: Body, units: tuple[str, ...]) -> None:
 
 
 def _series_of(ctx: TxContext, body: Body) -> Series | None:
-    """The series that a transaction names directly, through an auction, or as a claim's scope."""
+    """The series that a transaction names: in ``series``, through an auction, or in ``scope``."""
     auction = ctx.get((AUCTION, getattr(body, "auction", "")))
     return ctx.series(getattr(auction or body, "series", "") or getattr(body, "scope", ""))

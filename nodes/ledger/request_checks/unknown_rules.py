@@ -1,6 +1,8 @@
 """Recognises rules that only a later release knows, so that a node stops before it executes them.
 
-Every release must read RULES_UPGRADE and the state's rules version as this module does.
+The ledger's rules have a version, which the transaction RULES_UPGRADE raises. To notice an upgrade
+that it can't follow, an old release must be able to decode it. So no release may change the
+encoding of that transaction, or of the version in the state.
 """
 
 from __future__ import annotations
@@ -42,10 +44,10 @@ _UPGRADES: Final = msgspec.msgpack.Decoder(_LaterTransaction)
 
 def later_upgrade(operation: bytes) -> Transaction | None:
     """Decode a RULES_UPGRADE to a version above ``LATEST_RULES``; None for any other operation."""
-    if (found := decoded(operation, _UPGRADES)) is None:
+    if (upgrade := decoded(operation, _UPGRADES)) is None:
         return None
     return Transaction(
-        RulesUpgrade(version=found.body.version), *msgspec.structs.astuple(found)[1:]
+        RulesUpgrade(version=upgrade.body.version), *msgspec.structs.astuple(upgrade)[1:]
     )
 
 

@@ -1,8 +1,10 @@
-"""Coupons and rentals: RATE_FIX, COUPON_DECLARE, COUPON_PAY.
+"""Fixes, declares and pays the coupons of bonds: RATE_FIX, COUPON_DECLARE, COUPON_PAY.
 
-``settlement.entitlement`` computes each account's amount. The State Bank declares a coupon on or
-after its payment date. Payment debits the issuer by exactly the sum credited, at once or in pages
-ordered by account id. The coupon stores the last account paid, so no account is paid twice.
+The rentals of a sukuk (an Islamic bond) are treated as coupons. ``settlement.entitlement`` computes
+each account's amount. The central bank declares a coupon on or after its payment date. Payment
+debits the issuer by exactly the sum credited, either at once or in *pages*: several transactions
+that each pay some accounts, in order of id. The coupon stores the last account paid, so no account
+is paid twice.
 """
 
 from __future__ import annotations
@@ -63,12 +65,15 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
         raise Refused(E_TERMS, f"{series.id} has {len(coupons)} coupons")
     if any(fixing.number == body.number for fixing in fixings):
         raise Refused(E_DUP, f"coupon {body.number} of {series.id} is fixed")
-    start, recorded = periods(series)[body.number - 1].start, coupons[body.number - 1].record_date
-    if ctx.today() > recorded:
-        raise Refused(E_LATE, f"its record date was {recorded}")
+    start, record_date = (
+        periods(series)[body.number - 1].start,
+        coupons[body.number - 1].record_date,
+    )
+    if ctx.today() > record_date:
+        raise Refused(E_LATE, f"its record date was {record_date}")
     if (start - ctx.today()).days > MAX_FIXING_LEAD_DAYS:
         raise Refused(E_DATE, f"its period starts on {start}")
-    added = sorted((*fixings, Fixing(body.number, body.rate_e4)), key=lambda it: it.number)
+    added = sorted((*fixings, Fixing(body.number, body.rate_e4)), key=lambda fixing: fixing.number)
     series = replace(series, terms=replace(series.terms, fixings=tuple(added)))
     ctx.put((SERIES, series.id), series)
     ctx.note("coupon_e4", rate_e4(series, body.number))
@@ -135,7 +140,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     income = Income(ctx, series, body.number)
     entitled = income.entitled(coupon.last)
     page = list(islice(entitled, body.limit))
-    is_over = next(entitled, None) is None
+    is_last_page = next(entitled, None) is None
     total = sum(amount for _, amount in page)
     check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
@@ -151,7 +156,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     ctx.note("coupon", coupon.number)
     ctx.note("paid", total)
     ctx.note("holders", len(page))
-    if is_over:
+    if is_last_page:
         coupon = _finish(ctx, income, coupon)
     ctx.put(coupon_key(series.id, coupon.number), coupon)
 

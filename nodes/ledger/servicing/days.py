@@ -1,4 +1,8 @@
-"""Business days and the rates fixed on them: DAY_OPEN, FX_FIX, PRICE_FIX."""
+"""Opens business days, and sets each day's exchange rates and commodity prices.
+
+The transactions are DAY_OPEN, FX_FIX and PRICE_FIX. A *fixing* is the official rate or price of one
+day. Names that end in ``_e4`` hold a value times 10,000, so that it is an integer.
+"""
 
 from __future__ import annotations
 
@@ -47,27 +51,29 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
 
 def has_calendar(ctx: TxContext, day: datetime.date) -> bool:
     """Whether the holidays of the year of ``day`` are known, so that its days can be opened."""
-    return ctx.genesis.knows(day) or any(it.year == day.year for it in ctx.closed.holidays)
+    return ctx.genesis.knows(day) or any(
+        holiday.year == day.year for holiday in ctx.closed.holidays
+    )
 
 
 def open_day(ctx: TxContext, body: DayOpen) -> None:
     """DAY_OPEN: advance the business date to the next business day."""
     current = ctx.get(DAY)
     genesis = ctx.genesis
-    wanted = (
+    expected = (
         genesis.first_business_day
         if current is None
         else next_business_day(current.date, ctx.closed)
     )
-    if not has_calendar(ctx, wanted):
+    if not has_calendar(ctx, expected):
         remedy = "add that year's to genesis.calendar"  # receipts are hashed, so this text stays
         if ctx.rules.added_holidays:
             remedy += ", or send HOLIDAYS_ADD"
-        raise Refused(E_CALENDAR, f"the calendar lists no holidays of {wanted.year}: {remedy}")
-    if body.date != wanted:
-        raise Refused(E_DATE, f"the next business day is {wanted}")
-    close_day(ctx, previous_business_day(wanted, ctx.closed))
-    ctx.put(DAY, Day(wanted))
+        raise Refused(E_CALENDAR, f"the calendar lists no holidays of {expected.year}: {remedy}")
+    if body.date != expected:
+        raise Refused(E_DATE, f"the next business day is {expected}")
+    close_day(ctx, previous_business_day(expected, ctx.closed))
+    ctx.put(DAY, Day(expected))
 
 
 class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
@@ -97,6 +103,7 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"the rate of {body.date} is fixed")
     fix = FxFix(date=body.date, rate_e4=body.rate_e4, currency=body.currency)
+    # The fixing is stored twice: under its date, and as the currency's latest.
     ctx.put(key, fix)
     ctx.put(latest, fix)
 

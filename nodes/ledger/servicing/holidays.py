@@ -1,7 +1,8 @@
-"""HOLIDAYS_ADD: extends the calendar of a running chain.
+"""HOLIDAYS_ADD: adds bank holidays to the calendar of a running chain.
 
-Payment days and record dates follow the calendar in force. Trades and auctions keep their dates,
-amounts and claims to coupons (``entitlement.is_cum_coupon``), and settle on the next business day.
+The payment days and record dates of coupons move with the new calendar. Trades and auctions that
+are already agreed keep their dates, amounts and claims to coupons (``entitlement.is_cum_coupon``).
+If one is due on a new holiday, it settles on the next business day.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
 
 
 def add(ctx: TxContext, body: HolidaysAdd) -> None:
-    """HOLIDAYS_ADD: dates that are listed already are ignored; E_DUP if all are."""
+    """HOLIDAYS_ADD: add the dates that the calendar lacks; E_DUP if it has them all."""
     before = ctx.closed
     new = sorted(set(body.dates) - before.holidays)
     if not new:
@@ -52,6 +53,7 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
         raise Refused(E_DATE, f"the calendar ends with {LATEST_YEAR}")
     added = ctx.get(HOLIDAYS) or Holidays(())
     ctx.put(HOLIDAYS, Holidays(tuple(sorted((*added.dates, *new)))))
+    # The index "paying" lists the series that still have a coupon to pay.
     for id_ in list(ctx.group("paying")):
         _reschedule(ctx, id_, before, today)
     ctx.note("added", len(new))

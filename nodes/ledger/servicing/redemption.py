@@ -1,9 +1,15 @@
 """REDEEM at maturity, and SECURITIES_CANCEL of the issuer's own holdings.
 
-The issuer pays the face value after the last coupon, on or after the maturity's payment day. Frozen
-securities become cash frozen under the same orders. Reserved securities become reserved cash, which
-the buyer receives when the trade settles. Unaccepted trades are cancelled. Each redeemed holding
-releases its share of the programme cap. The proceeds of pledged securities repay credit.
+The issuer pays the face value after the last coupon, on or after the maturity's payment day. What
+happens to the cash depends on the state of the securities:
+
+- Frozen securities become cash that is frozen under the same orders of an authority.
+- Securities reserved for a trade become reserved cash, which the buyer receives when the trade
+  settles. Trades that are not yet accepted are cancelled.
+- The proceeds of pledged securities repay the central bank's credit.
+
+The debt that may be outstanding is capped, in US cents. Each destroyed holding releases its share
+of that cap.
 """
 
 from __future__ import annotations
@@ -62,7 +68,7 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
     end_proposals(ctx, series.id)
     holders = ctx.group("holders", series.id)
     page = list(islice(holders, body.limit))
-    is_over = next(holders, None) is None
+    is_last_page = next(holders, None) is None
     total = sum(face_owed(ctx, series, account) for account in page)
     check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
@@ -71,11 +77,11 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
     ctx.note("paid", total)
     ctx.note("holders", len(page))
     release(ctx, cents)
-    if is_over:
+    if is_last_page:
         ctx.put((REDEEMED, series.id), Flag(by=(ctx.sender.id,)))
-        pays = redemption_day(series, ctx.closed)
-        ctx.note("payment_date", pays)
-        ctx.note("days_late", days_late(pays, ctx.today(), ctx.closed))
+        payment_day = redemption_day(series, ctx.closed)
+        ctx.note("payment_date", payment_day)
+        ctx.note("days_late", days_late(payment_day, ctx.today(), ctx.closed))
 
 
 class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL"):
@@ -109,16 +115,17 @@ def cancel(ctx: TxContext, body: SecuritiesCancel) -> None:
 
 
 def _mature(ctx: TxContext, id_: str) -> Series:
+    """The series ``id_``; refuses the transaction unless the series can be redeemed today."""
     series = ctx.series(id_)
     if series is None:
         raise Refused(E_NOT_MATURE, f"no series {id_}")
     if ctx.get((REDEEMED, id_)) is not None:
         raise Refused(E_DUP, f"{id_} is redeemed")
-    pays = redemption_day(series, ctx.closed)
-    if ctx.today() < pays and series.metal and ctx.rules.commodity_units:
+    payment_day = redemption_day(series, ctx.closed)
+    if ctx.today() < payment_day and series.metal and ctx.rules.commodity_units:
         raise Refused(E_NOT_MATURE, f"{id_} is a commodity, and never matures")
-    if ctx.today() < pays:
-        raise Refused(E_NOT_MATURE, f"{id_} is redeemed on {pays}")
+    if ctx.today() < payment_day:
+        raise Refused(E_NOT_MATURE, f"{id_} is redeemed on {payment_day}")
     if ctx.get((UPCOMING, id_)) is not None:
         raise Refused(E_NOT_DUE, "the last coupon is paid first")
     for offer in live_offers(ctx):
@@ -137,6 +144,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     held = ctx.balance(account, series.id)
     assert not (held.reserved and is_issuers(ctx, series, account)), "the ministry trades no debt"
     face = face_owed(ctx, series, account)
+    # Tax is withheld only on the discount at which a bill was bought, not on its face value.
     discount = (ctx.get((DISCOUNT, account, series.id)) or 0) if face else 0
     withheld = tax.withhold(ctx, series, account, discount)
     net = partial(tax.net_part, gross=face, tax=withheld)

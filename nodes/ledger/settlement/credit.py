@@ -1,8 +1,11 @@
 """Intraday credit from the central bank: COLLATERAL_SET, CREDIT_DRAW and CREDIT_REPAY.
 
-A bank has one debt in each currency. All its pledged securities in that currency secure it, and the
-balances are the only record of them. A draw or repayment that states no amount does as much as
-possible, which may be nothing, so that a bank can plan it without knowing its balances.
+A bank has one debt in each currency, secured by all its pledged securities in that currency. A
+pledge has no record of its own: it is the ``pledged`` part of a balance. A draw or repayment that
+states no amount does as much as possible, which may be nothing, so that a bank can plan it without
+knowing its balances.
+
+Names that end in ``_e4`` hold a value times 10,000.
 """
 
 from __future__ import annotations
@@ -41,6 +44,7 @@ __all__ = ["CollateralSet", "CreditDraw", "CreditRepay", "Release"]
 HUNDRED_E4: Final = 1_000_000
 """A price of par, or a haircut of 100 %."""
 _RATE_SCALE: Final = HUNDRED_E4**2
+"""The denominator of a lending rate, which is the product of a price and a percentage."""
 
 MAX_RELEASES: Final = 256
 """The maximum number of holdings that one repayment can ask to have released first."""
@@ -63,7 +67,8 @@ class CollateralSet(Body, frozen=True, kw_only=True, tag="COLLATERAL_SET"):
 
 
 def set_collateral(ctx: TxContext, body: CollateralSet) -> None:
-    """COLLATERAL_SET: the terms also value existing pledges, but change no debt."""
+    """COLLATERAL_SET: store a series' terms. They also revalue existing pledges, but change no
+    debt."""
     series = ctx.series(body.series)
     if series is None or series.metal:
         raise Refused(E_TERMS, f"no bond or bill {body.series}")
@@ -182,6 +187,7 @@ class _Pledge(NamedTuple):
 
     @property
     def value(self) -> int:
+        """The cash that the central bank lends against this pledge."""
         return self.face * self.rate // _RATE_SCALE
 
 
@@ -205,9 +211,11 @@ def _release(ctx: TxContext, body: CreditRepay, debt: int) -> None:
     surplus = sum(pledge.value for pledge in pledges.values()) - debt
     if surplus < 0:  # The pledges have lost value since the draw.
         return
-    turns = [((wish.account, wish.amount.asset), wish.amount.amount) for wish in body.first]
-    turns += [(holding, pledge.face) for holding, pledge in pledges.items()]
-    for holding, limit in turns:
+    candidates = [
+        ((release.account, release.amount.asset), release.amount.amount) for release in body.first
+    ]
+    candidates += [(holding, pledge.face) for holding, pledge in pledges.items()]
+    for holding, limit in candidates:
         pledge = pledges.get(holding)
         if pledge is None:
             continue

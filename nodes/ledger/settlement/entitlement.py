@@ -1,17 +1,18 @@
-"""Entitlement to coupons and rentals, including market claims.
+"""Computes who is owed how much of a coupon (or of a sukuk's rental, which is treated alike).
 
-A coupon belongs to the holders at the close of its record date (see ``schedule``).
-The issuer's own holdings earn nothing. A delivery that was due by the record date but settles later
-creates a market claim: the buyer receives the coupon as if it had settled on time. From rules
-version 3, a deal with a date stores the buyer's first coupon when it is made, so a later holiday
-changes neither its price nor its coupons.
+A coupon belongs to the holders at the close of its record date (see ``schedule``). The issuer's own
+holdings earn nothing. A delivery that was due by the record date but settles later creates a
+*market claim*: the buyer receives the coupon as if the delivery had been on time. From version 3 of
+the ledger's rules, a deal with a settlement date stores which coupon is the buyer's first, so a
+holiday that is added later changes neither its price nor its coupons.
 
 - A trade is due on acceptance or on its stated settlement date. Its claim is fixed at the close of
   the record date (``close_day``) and passes to the buyer on settlement (``pass_on``). If the trade
   never settles, the seller keeps the coupon. A trade that was due by the record date but funded
-  later, such as a link in a chain of fails, gets its claim on settlement (rules version 2).
-- An issue is due on its auction's settlement date, up to which the buyer pays accrued interest. The
-  issuer owes the buyer the coupons recorded since (``owe_since``).
+  later, perhaps because the seller itself awaited a late delivery, gets its claim on settlement
+  (from rules version 2).
+- Newly issued securities are due on their auction's settlement date, up to which the buyer pays
+  accrued interest. The issuer owes the buyer the coupons recorded since (``owe_since``).
 - A forced transfer moves recorded coupons only if the order says so (``move_coupons``).
 
 Until either side is paid, a claim adjusts their entitlements; afterwards it moves cash between
@@ -95,13 +96,13 @@ class Income:
         return self.earned_by(held) - self.earned_by(max(0, held - quantity))
 
     def carried_by(self, account: str, quantity: int) -> int:
-        """The coupon amount that passes to the buyer when ``account`` delivers ``quantity``. To
-        absorb rounding, an amount within half a unit's coupon of ``transferable`` becomes exactly
-        that."""
+        """The coupon amount that passes to the buyer when ``account`` delivers ``quantity``."""
         received = max(0, quantity - self._held(account))
         amount = self.earned_on(account, quantity) + self.earned_by(received)
         left = self.transferable(account)
         unit = share_of_face(self.series.denomination, self._rate_e4)
+        # Absorb rounding: if the amount differs from all that the seller has left by less than half
+        # the coupon on one denomination, the buyer gets exactly what is left.
         return left if 2 * abs(left - amount) < unit else amount
 
     def transferable(self, account: str) -> int:
@@ -163,6 +164,7 @@ class Income:
             ctx.put((kinds.COUPON, *self._key), replace(coupon, total=total, holders=holders))
 
     def _recorded(self, account: str) -> Recorded | None:
+        """The saved record-date holding; None if the holding hasn't changed since that date."""
         return self._ctx.get((kinds.RECORDED, *self._key, account))
 
     def _held(self, account: str) -> int:
@@ -173,6 +175,7 @@ class Income:
         return recorded.quantity
 
     def _note(self, account: str) -> IncomeNote:
+        """The account's market claims and freeze orders for this coupon."""
         return self._ctx.get((kinds.INCOME, *self._key, account)) or NO_NOTE
 
 
@@ -225,13 +228,14 @@ def _traded(ctx: TxContext) -> Iterator[str]:
     while member := next(ctx.group("trades", after=after), ""):
         asset = member.partition(SEPARATOR)[0]
         yield asset
+        # The index is sorted by asset, so this jumps past the asset's other trades.
         after = asset + SEPARATOR + LAST
 
 
 def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> None:
     """Give the buyer in each due but unsettled trade a claim to the coupon on what it bought."""
     income = Income(ctx, series, coupon.number)
-    left: dict[str, int] = {}
+    unsold: dict[str, int] = {}
     for id_ in list(ctx.group("live", series.id)):
         instruction = ctx.existing((kinds.DVP, id_))
         due = instruction.settlement_date
@@ -240,9 +244,9 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
         ):
             continue
         lot = instruction.delivery
-        before = left.get(lot.source, ctx.balance(lot.source, series.id).total)
-        left[lot.source] = before - lot.amount
-        amount = income.earned_by(before) - income.earned_by(left[lot.source])
+        before = unsold.get(lot.source, ctx.balance(lot.source, series.id).total)
+        unsold[lot.source] = before - lot.amount
+        amount = income.earned_by(before) - income.earned_by(unsold[lot.source])
         if amount:
             earlier = ctx.get((kinds.MARKET_CLAIMS, id_)) or MarketClaims(())
             claims = (*earlier.claims, MarketClaim(coupon.number, amount))

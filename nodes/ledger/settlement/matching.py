@@ -1,7 +1,11 @@
-"""Trades that are matched before they are funded: DVP_MATCH, and the attempts to settle them.
+"""Trades that are agreed before they are funded: DVP_MATCH, and the attempts to settle them.
 
-PROPOSED --match--> MATCHED --> SETTLED, CANCELLED or EXPIRED. A matched trade reserves nothing. It
-settles in the first block at whose end both DVP_ACCEPT and DVP_SETTLE would succeed.
+    PROPOSED --match--> MATCHED --> SETTLED, CANCELLED or EXPIRED
+
+Unlike an accepted trade (see ``dvp``), a matched trade reserves nothing. It waits in the queue, and
+``queue_cycle`` settles it in the first block at whose end both DVP_ACCEPT and DVP_SETTLE would
+succeed. Until then, its ``Blockers`` are the state entries that it waits for, each with the value
+that the entry must reach (0: any change will do).
 """
 
 from __future__ import annotations
@@ -69,10 +73,9 @@ def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
 
 
 def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
-    """The state entries whose change could let a refused matched trade settle.
-
-    The parties are checked first, because their entries change less often than balances.
-    """
+    """The state entries whose change could let a refused matched trade settle."""
+    # A dry run notes each entry that it reads before it is refused. The parties are checked first,
+    # because their entries change less often than balances.
     probe = Probe(block)
     with suppress(Refused):
         for lot in instruction.legs:

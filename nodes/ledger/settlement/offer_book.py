@@ -1,4 +1,8 @@
-"""Lists the live fixed-price offers, and withdraws orders from them."""
+"""Lists the issuer's unsettled fixed-price offers, and withdraws investors' placements from them.
+
+An offer sells securities or buys them back. A *placement* is an investor's subscription or tender
+in an offer, and reserves the cash or the securities that the investor would give.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""CASH_MINT and CASH_BURN of central-bank money or tokens, and TRANSFER of any asset."""
+"""Creates, destroys and moves money: the transactions CASH_MINT, CASH_BURN and TRANSFER.
+
+Each transaction has a class for its content (see ``Body`` for the upper-case attributes) and a
+handler. ``execution`` calls the handler once the sender's role and co-signers have been checked. A
+handler refuses by raising ``Refused``, which discards all that it has written to ``ctx``. Every
+validator runs the same handlers, and the first check that fails decides the code in the receipt. So
+reordering the checks would change the results of existing chains.
+
+Only the *free* part of a balance can be spent. The rest is reserved for trades, frozen by an
+authority, or pledged for credit.
+"""
 
 from __future__ import annotations
 
@@ -37,9 +47,13 @@ class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
 
 def mint_cash(ctx: TxContext, body: CashMint) -> None:
     """CASH_MINT: credit a verified account, whose custodian must be allowed to accept assets."""
+    # Securities are created only by issuing them, which also counts them as debt.
     _check_currency(ctx, body.amount.asset)
+    # The role alone doesn't say which currency the sender may create, or how much of it.
     check_authority(ctx, body.amount.asset, body.amount.amount)
     account = verified_account(ctx, body.account)
+    # A custodian is the bank or exchange that keeps an investor's account. Without this check,
+    # minting would bring money to a custodian that may no longer receive transfers.
     if account.custodian:
         check_inflow(ctx, account)
     ctx.mint(account.id, body.amount.asset, body.amount.amount)
@@ -56,6 +70,7 @@ class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
     account: Name
     amount: Money
     physical: bool = False
+    """Whether the cash was paid out as banknotes."""
 
     def legs(self) -> tuple[Leg, ...]:
         return (Leg(self.account, "", self.amount),)
@@ -64,7 +79,10 @@ class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
 def burn_cash(ctx: TxContext, body: CashBurn) -> None:
     """CASH_BURN: destroy free cash; the account's owner co-signs."""
     _check_currency(ctx, body.amount.asset)
+    # Only a party that may mint this currency may burn it. The amount is 0, because burning uses up
+    # none of a minter's allowance.
     check_authority(ctx, body.amount.asset, 0)
+    # Burning reserved or frozen cash would leave a trade unfunded, or defeat a freeze.
     check_covered(ctx, body.account, body.amount.asset, body.amount.amount, E_FUNDS)
     ctx.burn(body.account, body.amount.asset, body.amount.amount)
 
@@ -92,12 +110,23 @@ def transfer(ctx: TxContext, body: Transfer) -> None:
     """TRANSFER: move a free amount between verified accounts, subject to compliance rules."""
     asset, amount = body.amount.asset, body.amount.amount
     source = verified_account(ctx, body.source)
+    # The signature proves who the sender is, but not that the account is the sender's. Without this
+    # check, any party could spend any other party's money.
     if source.owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {source.id}")
     target = verified_account(ctx, body.target)
+    # An exchange whose licence doesn't allow custody must not receive assets, even for customers.
     check_inflow(ctx, target)
+    # Securities exist only in multiples of their denomination; cash can have any amount.
     check_denomination(ctx, asset, amount)
+    # There are no overdrafts. Checking only the free part also keeps the payer from spending what
+    # it has already promised in a trade.
     check_covered(ctx, source.id, asset, amount, E_FREE_BAL)
+    # A series can restrict who may hold and transfer it. This check also counts the amount towards
+    # the payer's transfer limit, or many small transfers could get round that limit.
     check_rules(ctx, asset, source, target, amount)
+    # The travel rule against money laundering: a large payment between exchanges must identify its
+    # payer and payee. The ledger gets only a hash, so that it stores no personal data.
     check_travel_rule(ctx, source, target, asset, amount, body.travel_hash)
+    # One call posts both the debit and the credit, so a transfer can't change the asset's supply.
     ctx.move(asset, amount, (source.id, "free"), (target.id, "free"))

@@ -1,7 +1,10 @@
-"""The payment queue: PAYMENT_QUEUE, PAYMENT_CANCEL, and the counts of what waits.
+"""The queue in which payments wait for funds: PAYMENT_QUEUE and PAYMENT_CANCEL.
 
-QUEUED --> SETTLED, CANCELLED or EXPIRED. A queued payment reserves nothing. ``queue_cycle`` settles
-and expires payments at the end of a block.
+    QUEUED --> SETTLED, CANCELLED or EXPIRED
+
+A queued payment reserves nothing. ``queue_cycle`` settles and expires payments at the end of a
+block. The queue's size is limited, so ``enter`` and ``leave`` count what waits in it, for each
+party and in total. Matched trades (see ``matching``) count too.
 """
 
 from __future__ import annotations
@@ -112,7 +115,8 @@ def cancel(ctx: TxContext, body: PaymentCancel) -> None:
 
 
 def check_payable(ctx: TxContext, lot: Lot) -> tuple[Account, Account]:
-    """The source and target of a payment; refuses if a freeze, bar or licence forbids it now."""
+    """A payment's source and target accounts; refuses if compliance rules forbid the payment
+    now."""
     source, target = verified_account(ctx, lot.source), verified_account(ctx, lot.target)
     check_licensed(ctx, source.owner)
     check_inflow(ctx, target)
@@ -122,6 +126,7 @@ def check_payable(ctx: TxContext, lot: Lot) -> tuple[Account, Account]:
 
 def is_overdue(ctx: TxContext, payment: Payment) -> bool:
     """Whether the payment has a deadline that has passed."""
+    # Deadlines don't count the time for which a pause of the ledger has stopped them.
     return QueueRules.is_overdue(payment, ctx.block.time_us - ctx.stopped_us)
 
 
@@ -136,13 +141,14 @@ def finish(
 
 def enter(ctx: TxContext) -> Arrival:
     """Increment the sender's count of queued payments and trades; E_CAP if the queue is full."""
-    own = ctx.get((QUEUE, ctx.sender.id)) or QueueCount()
+    of_sender = ctx.get((QUEUE, ctx.sender.id)) or QueueCount()
     total = ctx.get((QUEUE,)) or QueueCount()
-    QueueRules.check_room(ctx.sender.id, own.waiting, total.waiting)
+    QueueRules.check_room(ctx.sender.id, of_sender.waiting, total.waiting)
+    # The investors of one custodian together may fill only a share of the queue.
     if (firm := ctx.sender.custodian) and ctx.rules.queue_shares:
         QueueRules.check_share(firm, ctx.get((QUEUE_SHARE, firm)) or 0, total.waiting)
         queue_shares.count(ctx, ctx.sender.id, 1)
-    ctx.put((QUEUE, ctx.sender.id), QueueCount(own.entered + 1, own.waiting + 1))
+    ctx.put((QUEUE, ctx.sender.id), QueueCount(of_sender.entered + 1, of_sender.waiting + 1))
     ctx.put((QUEUE,), QueueCount(total.entered + 1, total.waiting + 1))
     return Arrival(total.entered + 1, ctx.block.time_us)
 

@@ -1,8 +1,11 @@
-"""The settlement cycle at the end of a block in which payments or matched trades wait.
+"""Settles queued payments and matched trades at the end of a block.
 
-Overdue payments expire. Then, unless the ledger is paused, a pass nets the payments and tries each
-matched trade, oldest first. A settled trade may fund other trades and payments, so another pass
-follows it. A pass skips what the ``Agenda`` knows to be blocked, which never changes its result.
+First, overdue payments expire. Then, unless the ledger is paused, a *pass* nets the payments
+(offsets them against each other) and tries each matched trade, oldest first. A settled trade may
+fund other trades and payments, so another pass follows it.
+
+The ``Agenda`` is a cache that saves futile attempts, and never changes the result: a blocked
+payment or trade *sleeps* until one of the state entries that block it changes.
 """
 
 from __future__ import annotations
@@ -25,7 +28,8 @@ MAX_PASSES: Final = 8
 """The maximum number of settlement passes per block; the rest waits for the next block."""
 
 Actions: TypeAlias = Iterator[tuple[str, TxContext]]
-"""System actions with their receipt types. The caller commits each before it takes the next."""
+"""The ledger's own actions: (receipt type, changes). The caller commits each before it takes the
+next."""
 
 
 def run(block: BlockScope) -> Actions:
@@ -73,7 +77,9 @@ def _net(block: BlockScope, agenda: Agenda) -> Actions:
     )
     if not settled:
         return
-    for (account, asset), delta in netting.net_positions([it.lot for it in settled]).items():
+    for (account, asset), delta in netting.net_positions(
+        [payment.lot for payment in settled]
+    ).items():
         if delta:
             ctx.post(account, asset, "free", delta)
     ctx.note("payments", len(settled))
@@ -85,13 +91,14 @@ def _net(block: BlockScope, agenda: Agenda) -> Actions:
 
 
 def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> list[Payment]:
-    """Each payer's payments up to the first one that a freeze, bar or licence forbids."""
+    """Each payer's payments up to the first one that compliance rules forbid."""
     blocked: set[Holding] = set()
     permitted = []
     for payment in payments:
         payer = (payment.lot.source, payment.lot.asset)
         if payer in blocked:
             continue
+        # The probe notes which entries the check reads; a change to any wakes the payment.
         probe = Probe(block)
         try:
             queue.check_payable(probe, payment.lot)
@@ -104,6 +111,7 @@ def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> li
 
 
 def _retry(block: BlockScope, agenda: Agenda, number: int) -> Actions:
+    """Try to settle each matched trade that isn't asleep, as a part of pass ``number``."""
     for trade in agenda.awake_trades():
         ctx = TxContext(block, None)
         if lacking := matching.shortfall(ctx, trade):

@@ -41,7 +41,7 @@ def set_rate(ctx: TxContext, body: TaxRateSet) -> None:
         raise Refused(E_TERMS, f"no series {body.series} has a withholding tax")
     if ctx.party(body.party) is None:
         raise Refused(E_TERMS, f"there is no party {body.party}")
-    others = [it for it in series.holder_rates if it.party != body.party]
+    others = [holder for holder in series.holder_rates if holder.party != body.party]
     if len(others) >= MAX_HOLDER_RATES:
         raise Refused(E_TERMS, f"at most {MAX_HOLDER_RATES} holders can have a rate of their own")
     tax = replace(series.tax, holders=(*others, HolderRate(body.party, body.rate_e4)))
@@ -53,8 +53,10 @@ def due_on(ctx: TxContext, series: Series, account: str, income: int) -> int:
     if not (tax := series.tax):
         return 0
     owner = ctx.existing((PARTY, ctx.existing((ACCOUNT, account)).owner))
-    rate_e4 = next((it.rate_e4 for it in tax.countries if it.country == owner.country), tax.rate_e4)
-    rate_e4 = next((it.rate_e4 for it in series.holder_rates if it.party == owner.id), rate_e4)
+    # The holder's own rate overrides that of its country, which overrides the series' default.
+    by_country = (rate.rate_e4 for rate in tax.countries if rate.country == owner.country)
+    by_holder = (rate.rate_e4 for rate in series.holder_rates if rate.party == owner.id)
+    rate_e4 = next(by_holder, next(by_country, tax.rate_e4))
     return round_half_up(share_of_face(income, rate_e4))
 
 

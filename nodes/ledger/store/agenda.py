@@ -105,6 +105,7 @@ class Agenda:
             self.payments.remove(item)
 
     def _wake(self, blocker: Key, reached: int) -> None:
+        """Mark for retry all that sleep on ``blocker`` and need at most the level ``reached``."""
         sleepers = self._sleepers.get(blocker)
         if not sleepers:
             return
@@ -129,5 +130,6 @@ class Agenda:
 
 
 def _number(item: Payment | Instruction) -> int:
+    """The position of a payment or trade in the order of arrival."""
     assert item.arrival, "it waits"
     return item.arrival.number

@@ -1,4 +1,9 @@
-"""The secondary indexes of the state. They are derived from the entries and are not hashed."""
+"""The secondary indexes of the ledger's state, with which handlers list entries without a scan.
+
+An index, also called a *group*, has a tuple as its name and sorted ids as its members. For example,
+``("holders", "PKR")`` lists the accounts that have a balance in PKR. Indexes are derived from the
+entries, and are not hashed.
+"""
 
 from __future__ import annotations
 
@@ -44,10 +49,17 @@ def is_deletion(value: object) -> bool:
 def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     """The (index, member) pairs of the secondary indexes in which an entry can appear.
 
-    The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
-    offer and by account, live offers, series with unpaid coupons, series with terms as collateral
-    and trades with market claims, and series by commodity; see also ``_spellings``.
-    Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
+    - holders: the accounts that hold an asset.
+    - recorded: the accounts whose holding at a coupon's record date was saved.
+    - accounts: the accounts of an owner.
+    - offers: the unsettled offers; placements, placed: their orders, by offer and by account.
+    - live, gives: the unsettled trades of a series, and out of an account.
+    - trades: all unsettled trades, as series + ``SEPARATOR`` + id.
+    - matched, queued: the trades and the payments that wait for funds.
+    - claiming: the trades whose buyer has a claim to a coupon.
+    - paying, collateral, commodity: the series with unpaid coupons, with terms as collateral, and
+      of one commodity.
+    - spellings: see ``_spellings``.
     """
     kind = key[0]
     if kind == kinds.BALANCE:
@@ -84,7 +96,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
 
 
 def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
-    """Lists a party's or account's id under its lower case, for comparing a new party's id with it.
+    """Index an id under its lower case, to find new party ids that differ from it only in case.
 
     Most ids are left out, to save memory: one in lower case is found by its key, and no new party's
     id has a slash.
@@ -135,4 +147,6 @@ class Written:
             for index, member in groups_of(key, changes[key]):
                 self._keys.setdefault(index, {})[member] = key
         self._seen = len(changes)
-        return {it: is_indexed(changes[key]) for it, key in self._keys.get(name, {}).items()}
+        return {
+            member: is_indexed(changes[key]) for member, key in self._keys.get(name, {}).items()
+        }

@@ -1,4 +1,10 @@
-"""Field types and the base class of transaction bodies."""
+"""The base class of transaction bodies, and the types of their fields.
+
+A *body* is the part of a transaction that is specific to its type, such as a transfer's accounts
+and amount. Its upper-case class attributes describe the type to the code that plans scenarios and
+words results. A *deal* is one piece of business, such as a trade, that may take several
+transactions. A *leg* is one movement between two accounts.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +64,7 @@ DealKind: TypeAlias = Literal[
     "transfer", "seizure", "mint", "burn", "credit", "repayment", "coupon", "redemption", "netting",
     "payment", "trade", "auction", "bid", "offer", "order", "none",
 ]  # fmt: skip
-"""The kinds in the first row take one receipt. A "payment" goes through the queue."""
+"""The kinds in the first row are complete with one receipt. A "payment" waits in the queue."""
 DealEffect: TypeAlias = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]
 
 
@@ -137,23 +143,24 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     """
 
     DEAL: ClassVar[DealStep | None]
-    """Every type states this itself; None if it is part of no deal."""
+    """The type's part in a deal; None if it has none. Every type must set this."""
     LINE: ClassVar[str]
-    """The template of its line of text. It begins with a verb whose third person adds an "s".
+    """The template that describes a transaction in words, such as ``"accept trade {id}"``.
 
-    ``{field}`` is a field of the body, and a part in brackets is left out unless its fields are
-    set. After a colon, ``owner`` gives an account's owner, ``foreign`` treats the sender's own
-    account as unset, and any other word is the noun of a count.
+    It begins with a verb whose third person adds an "s". ``{field}`` is a field of the body, and a
+    part in brackets is left out unless its fields are set. After a colon, ``owner`` gives an
+    account's owner, ``foreign`` treats the sender's own account as unset, and any other word is the
+    noun of a count.
     """
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""
     TRAITS: ClassVar[tuple[Trait, ...]] = ()
     NOUN: ClassVar[str | None]
-    """Its name in summaries. Every type states this itself; with None, they call it a request."""
+    """The type's name in summaries; None: they call it a request. Every type must set this."""
     RESTRAINT: ClassVar[Restraint | None]
-    """Every type states this itself; None unless it is an order that stops others' business."""
+    """What the type stops, if it is an authority's order; else None. Every type must set this."""
     EVENT: ClassVar[str] = ""
-    """For a ruling: the label of its success, if that names the result instead of ``NOUN``."""
+    """For the trait "ruling": what summaries call its success, if not ``NOUN``."""
 
     def legs(self) -> tuple[Leg, ...]:
         """The requested movements; none if the ledger's state decides them, as for a coupon.

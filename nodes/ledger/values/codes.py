@@ -6,7 +6,8 @@ from typing import Final
 
 OK: Final = "OK"
 
-# Envelope errors: they leave a receipt, but the request number stays unused.
+# Errors in the request around a transaction (its envelope): they leave a receipt, but the request
+# number stays unused.
 E_SIG: Final = "E_SIG"
 E_NONCE: Final = "E_NONCE"
 E_CHAIN: Final = "E_CHAIN"
@@ -18,6 +19,7 @@ E_ROLE: Final = "E_ROLE"
 E_PAUSED: Final = "E_PAUSED"
 E_LICENCE: Final = "E_LICENCE"
 
+# The refusals of handlers, in alphabetical order.
 E_ABROAD: Final = "E_ABROAD"
 E_ALLOT_MISMATCH: Final = "E_ALLOT_MISMATCH"
 E_AMOUNT: Final = "E_AMOUNT"
@@ -64,7 +66,7 @@ E_UNVERIFIED: Final = "E_UNVERIFIED"
 E_WINDOW: Final = "E_WINDOW"
 
 ENVELOPE: Final = frozenset({E_SIG, E_NONCE, E_CHAIN, E_EXPIRED, E_SCHEMA})
-"""Codes of invalid envelopes, which change neither the state nor the request window."""
+"""Codes of invalid envelopes, which change neither the state nor the used request numbers."""
 
 
 class Refused(Exception):

@@ -1,8 +1,8 @@
-"""Receipts: the result of each ordered transaction, with its postings.
+"""Receipts: the result of each executed transaction, with its postings (changes of balances).
 
-``BlockOutcome`` is the result of a whole block. Postings are the double-entry journal: within one
-receipt, and per asset, they sum to what was minted less what was burned, and to zero for everything
-else.
+Postings are the double-entry journal: within one receipt, those of an asset sum to what was minted
+less what was burned, which is usually zero. A *system receipt* records what the ledger does by
+itself, such as expiring a trade. ``BlockOutcome`` is the result of a whole block.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from consensus.support.lazy import lazy
 from consensus.types import Digest
 
 DVP_EXPIRE: Final = "DVP_EXPIRE"
-"""Type of the system receipt of an instruction past its deadline."""
+"""Type of the system receipt of a trade (delivery versus payment, DvP) past its deadline."""
 
 EPOCH_END: Final = "EPOCH_END"
 """Type of the system receipt in the last block of an epoch; its data names the next one."""
@@ -95,7 +95,8 @@ class BlockOutcome(msgspec.Struct, frozen=True):
     """The result of executing a block, equal at every validator."""
 
     time_us: int
-    """Effective block time: max(parent's, proposed), of a null block the parent's (rule 8)."""
+    """The block's time: the later of its parent's and the proposed one. A null block, which fills a
+    gap after a view change, has its parent's (PBFT rule 8)."""
     receipts: tuple[Receipt, ...]
     """One receipt per request, in order."""
     system_receipts: tuple[Receipt, ...]

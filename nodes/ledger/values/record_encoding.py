@@ -1,4 +1,7 @@
-"""Encodes a record that gained its 16th field after a release had hashed it."""
+"""Encodes a struct with 16 or more fields so that adding the 16th doesn't change its bytes.
+
+The ledger hashes encoded records, so a new optional field must leave existing ones as they were.
+"""
 
 from __future__ import annotations
 

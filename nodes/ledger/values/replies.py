@@ -1,4 +1,4 @@
-"""The reply table: the used request numbers of each party, and the replies.
+"""The reply table, which keeps a request from executing twice: used request numbers and replies.
 
 PBFT rule 30: each party has a window of w numbers up to the highest used one. Inside the window
 each number executes once, in any order; below it, none does. A repeated request gets the first
@@ -128,6 +128,7 @@ class ReplyTable:
         self.tree = tree
 
     def install(self, tree: StateTree) -> None:
+        """Replace the table's contents by those of ``tree``, a snapshot."""
         for party, window in self.tree.changes_to(tree):
             if window is None:
                 del self._windows[party.decode()]

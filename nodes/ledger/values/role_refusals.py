@@ -1,7 +1,8 @@
-"""The refusals whose details name roles, as typed values.
+"""The refusals whose detail texts name roles, as typed values.
 
 A receipt stores only the code E_ROLE, which many refusals share, and the ``detail``. That text is
-hashed, so it must never change. Outputs word these values with the roles that scenarios use.
+hashed, so it must never change, and it has the ledger's own names for roles, such as ``sbp`` for
+the central bank. From these values, outputs can say the same with the names that scenarios use.
 """
 
 from __future__ import annotations
