@@ -1,7 +1,8 @@
 """Fills the queues of a paused process with the messages of skipped idle time.
 
-They are only repetitions, but the process must read them when it continues, and they leave less
-room for the messages that follow them.
+``skipping`` simulates one idle period as a *sample*, and jumps over its repetitions. A process that
+a fault has paused would have received those messages all the same. It must read them when it
+continues, and they leave less room for the messages that follow them.
 """
 
 from __future__ import annotations
@@ -21,9 +22,11 @@ from consensus.messages import Message
 from nodes.validator import Validator
 
 MAX_UNAWAITED: Final = 1000
-"""The length up to which skipped time fills the queue of a connection, while a quorum runs. Such a
-queue has no limit, and answering a day of heartbeats would cost most of the run's time. Leaving
-them out lets the node catch up seconds sooner, but the service does not wait for it."""
+"""The most skipped messages that are queued per connection, as long as a quorum runs.
+
+Such a queue has no limit, and answering a day of heartbeats would cost most of the run's time.
+Leaving them out lets the node catch up seconds sooner, but the service does not wait for it.
+"""
 
 
 class Backlog:

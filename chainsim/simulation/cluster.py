@@ -1,4 +1,7 @@
-"""The interface through which faults and observers reach all hosts and the network."""
+"""The interface through which faults and observers reach all hosts and the network.
+
+``World`` implements it, and documents the attributes. Importing ``World`` itself would be a cycle.
+"""
 
 from collections.abc import Callable
 from typing import Protocol

@@ -2,8 +2,9 @@
 
 The identity is: sender, receiver, type, peer (the author; for a reply the client), epoch, view,
 sequence or request number, and occurrence, which counts how often that link has carried such a
-message. One XOF (SHAKE-128) over the identity serves all receivers of a broadcast, each of which
-reads its own eight bytes. So adding or removing one fault changes no other draw.
+message. One hash of any length (SHAKE-128) over the identity serves all receivers of a broadcast,
+each of which reads its own eight bytes, or *word*. So adding or removing one fault changes no other
+random number (*draw*).
 
 To bound memory, occurrences are forgotten at stable checkpoints. If a forgotten identity comes
 again, it counts from zero in a new *era* and gets new draws. Otherwise a message that was lost once
@@ -52,6 +53,7 @@ def type_number(kind: type[Message]) -> int:
         kind = Request
     if kind in MESSAGE_TYPES:
         return MESSAGE_TYPES.index(kind)
+    # Other types get a 16-bit hash of their name, with bit 16 set to avoid the numbers above.
     return 1 << 16 | crc32(kind.TYPE.encode()) >> 16
 
 
@@ -144,11 +146,11 @@ class Occurrences:
 
     def unicast(self, key: Key, to: str) -> int:
         """Count a message to ``to`` and return its occurrence number."""
-        apart = self._unicasts.get(key)
-        if apart is None:
-            apart = self._unicasts[key] = {}
-        count = apart.get(to, 0)
-        apart[to] = count + 1
+        counts = self._unicasts.get(key)
+        if counts is None:
+            counts = self._unicasts[key] = {}
+        count = counts.get(to, 0)
+        counts[to] = count + 1
         entry = self._broadcasts.get(key)
         if entry is not None and to in entry[0]:
             count += entry[1]

@@ -1,8 +1,8 @@
-"""Converts the effects of nodes to trace records, for simulated and real processes alike.
+"""Converts the effects that nodes return to trace records, for simulated and real processes alike.
 
-A step that depends on the disk is recorded once all earlier writes are durable, just before the
-messages that wait for the same fsync (rule 23). So a decision that a crash erased is never
-recorded. ``PROVEN`` covers light observers, which have no disk.
+An effect that depends on the disk is recorded once all earlier writes are durable, just before the
+messages that wait for the same fsync (PBFT rule 23). So a decision that a crash erased is never
+recorded. ``PROVEN`` covers light observers, which only verify proofs and have no disk.
 """
 
 from __future__ import annotations
@@ -47,8 +47,10 @@ class SignedMessages:
         """The prepared certificates that a view-change message claims; None for other messages."""
         if type(message) is not self.view_change or self._prepared is None:
             return None
-        stable, held = self._prepared(message)
-        return CertificatesShown(now_us, node, message.epoch, message.slot()[0], stable, held)
+        stable, certificates = self._prepared(message)
+        return CertificatesShown(
+            now_us, node, message.epoch, message.slot()[0], stable, certificates
+        )
 
 
 def _timer_expired(now_us: int, node: NodeId, key: TimerKey) -> TimerExpired:
@@ -92,8 +94,8 @@ def _installed(now_us: int, node: NodeId, effect: StateInstalled) -> Installed:
 
 
 def _accused(now_us: int, node: NodeId, effect: Report) -> Accused:
-    found = effect.misbehaviour
-    return Accused(now_us, node, found.culprit, found.kind, found)
+    misbehaviour = effect.misbehaviour
+    return Accused(now_us, node, misbehaviour.culprit, misbehaviour.kind, misbehaviour)
 
 
 def _blocks(now_us: int, node: NodeId, effect: BlocksProven) -> Proven:
@@ -108,7 +110,7 @@ def _receipt(now_us: int, node: NodeId, effect: ReceiptProven) -> Proven:
 
 
 def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
-    held = effect.balance
+    balance = effect.balance
     return Proven(
         now_us,
         node,
@@ -117,7 +119,7 @@ def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
         account=effect.account,
         asset=effect.asset,
         # Traces of runs without pledges keep their three amounts, and so their digests.
-        amounts=held.parts if held.pledged else held.parts[:-1],
+        amounts=balance.parts if balance.pledged else balance.parts[:-1],
     )
 
 
@@ -138,4 +140,5 @@ RECORDS: Final[dict[type, RecordBuilder]] = {
     Report: _accused,
     **PROVEN,
 }
-"""The record builder for each effect type; timer keys are tuples, or a variant's strings."""
+"""The record builder for each effect type. An expired timer comes as its key: a tuple, or a string
+in a user's variant of a protocol."""

@@ -1,9 +1,10 @@
-"""Decides the empty blocks of a calm network without simulating their votes.
+"""Speeds up an idle QBFT network by deciding its empty blocks without simulating their votes.
 
-Under Besu's defaults an idle chain grows every second, and a block costs hundreds of messages that
-change nothing but counters. After a sample of blocks that were all decided early in round 0, each
-further one takes a single event: a quorum signs it, and every validator executes and stores it.
-The block has its usual time and proposer, and all checks of the chain see it.
+With the defaults of Besu, a QBFT client, an idle chain grows every second, and a block costs
+hundreds of messages that change nothing but counters. A *look* is a check whether the network is
+calm. After a sample of blocks that were all decided early in round 0, each further one takes a
+single event: a quorum signs it, and every validator executes and stores it. The block has its usual
+time and proposer, and all checks of the chain see it.
 
     watching ── a sample of calm blocks ──> sampled ── between two rounds ──> running
        ^                                     │   ^                               │
@@ -193,7 +194,9 @@ class EmptyBlocks:
     def yield_to_events(self, now_us: int) -> None:
         """Return to full simulation if another event is due before the next block is decided."""
         heap = self._world.scheduler.heap
-        if self._members and any(it[0] <= self.busy_until_us and is_activity(it) for it in heap):
+        if self._members and any(
+            entry[0] <= self.busy_until_us and is_activity(entry) for entry in heap
+        ):
             self.resume(now_us)
 
     def _decide(self, now_us: int, event_id: int, proposer: Member) -> None:
@@ -203,8 +206,9 @@ class EmptyBlocks:
         members, committee = self._members, proposer.node.committee
         batch = proposer.rounds.block(proposer.due_us[proposer.rounds.block_timer])
         self._height += 1
+        # The quorum rotates with the height; the ids are doubled so that it can wrap around.
         signers = (committee.ids * 2)[self._height % committee.n :][: committee.quorum]
-        votes = tuple(members[it].rounds.vote(batch) for it in committee.ids if it in signers)
+        votes = tuple(members[node].rounds.vote(batch) for node in committee.ids if node in signers)
         certificate = proposer.rounds.certificate(votes)
         self._world.recorder.detail(Agreed(now_us, "", self._height))
         checkpoints: list[Message] = []
@@ -256,6 +260,7 @@ class EmptyBlocks:
         interval_us = self._world.settings.status_interval_us
         for host, _, _, timers in members.values():
             for key, due_us in timers.items():
+                # Move an overdue timer ahead by the intervals that it has missed, rounded up.
                 missed = max(0, -((due_us - self._decided_us) // interval_us))
                 host.timers.set(due_us + missed * interval_us, key, 0)
         if self._decided_us > self._since_us:

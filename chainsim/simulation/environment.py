@@ -1,4 +1,8 @@
-"""The interfaces through which a host, of type ``H``, reaches the rest of the simulation."""
+"""The interfaces through which a simulated machine (host) reaches the rest of the simulation.
+
+``World`` and its parts implement them, and document the methods. They import the hosts' class, so
+these protocols take it as the type variable ``H`` to avoid an import cycle.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Container
@@ -26,6 +30,7 @@ class FaultHooks(Protocol[H_contra]):
     """The points at which faults observe or interrupt a host."""
 
     ahead: int
+    """The number of pending fault starts and ends, plus hosts still finishing slowed work."""
 
     @property
     def awaited(self) -> Container[str]: ...

@@ -1,4 +1,9 @@
-"""The life cycle of a node's process: boot, crash, pause and resume, and a client's submissions."""
+"""The life cycle of a simulated node's process: boot, crash, pause and resume.
+
+``SimHost`` adds these to the CPU of ``processor``, and the faults call them. A crash loses the node
+object, its queued events and its unsynced writes; a boot builds a new node from the disk. A
+client's host also keeps the submissions that wait while its process is down.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +57,8 @@ class SimHost(Processor):
         self.user: Final = User()
         """For a client: the user whose transactions it sends."""
         self.boot_milestones: list[do.Milestone] = []
-        """The milestones that the latest boot has announced, most of them from the disk."""
+        """The progress reports (``Milestone``) of the latest boot, most of them replayed from the
+        disk."""
 
     @property
     def up(self) -> bool:
@@ -170,10 +176,11 @@ class SimHost(Processor):
 
     def buffer_peaks(self) -> dict[str, int]:
         """The peak size of each buffer for messages that arrived too early, across restarts."""
-        held = getattr(self.node, "held", None)
-        now: dict[str, int] = held() if held is not None else {}
+        read_peaks = getattr(self.node, "held", None)
+        current: dict[str, int] = read_peaks() if read_peaks is not None else {}
         return {
-            name: max(now.get(name, 0), self.kept.get(name, 0)) for name in {**self.kept, **now}
+            name: max(current.get(name, 0), self.kept.get(name, 0))
+            for name in {**self.kept, **current}
         }
 
     def pause(self, now_us: int) -> None:
@@ -214,6 +221,7 @@ class SimHost(Processor):
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
         self.handler = self._recorded(self._transcribed(handle))
         assert self.node is not None
+        # The fast path for votes bypasses the handler, so it is off if that is wrapped or watched.
         use_handler = self._world.plain or self.work_watched or handle != self.node.handle
         use_handler = use_handler or self.cores is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
@@ -221,8 +229,8 @@ class SimHost(Processor):
             self.timers.forget(key)
 
     def _transcribed(self, handle: Handler) -> Handler:
-        """Wrap the handler of a replica that overrides ``handle``, so that checks see both sides
-        of the override."""
+        """Wrap the handler of a user's replica that overrides ``handle``, so that the checks see
+        both the built-in protocol's effects and what the override made of them."""
         replica = getattr(self.node, "replica", None)
         if not isinstance(replica, Replica) or type(replica).handle is Replica.handle:
             return handle
@@ -275,6 +283,7 @@ class SimHost(Processor):
 
 
 def _count_forgery(counts: Counter[Rejection], message: Message, reason: Rejection) -> None:
+    """Count a rejected message as a forgery, unless a fault of the network damaged it."""
     if DAMAGED not in message.__dict__:
         counts[reason] += 1
 

@@ -158,7 +158,8 @@ class Inbox:
         count, ingress, clock, meter = host.count, host.ingress, host.clock, host.cpu_meter
         verify_us, is_slow = host.verify_us, bool(host.slowed_by)
         known_us, limit_us = self._horizon(now_us, event_id)
-        here_us = now_us + 1 if event_id else now_us
+        # A message that arrives before this time has been reached by the scheduler.
+        reached_us = now_us + 1 if event_id else now_us
         while True:
             busy_us = host.busy_until_us
             if ingress.waiting:
@@ -166,22 +167,22 @@ class Inbox:
                 if done is not None:
                     return done
             if deferred and (not arrivals or deferred[0][0][0] <= arrivals[0][0]):
-                turn_us, fresh, start_us = deferred[0][0][0], False, busy_us
+                turn_us, finds_cpu_idle, start_us = deferred[0][0][0], False, busy_us
                 if start_us > now_us and (turn_us >= known_us or start_us >= limit_us):
                     return False
                 number, message, turn_us = self._pop_deferred(start_us)
             elif arrivals:
                 turn_us, number, message = arrivals[0]
-                fresh = turn_us >= busy_us
-                start_us = turn_us if fresh else busy_us
+                finds_cpu_idle = turn_us >= busy_us
+                start_us = turn_us if finds_cpu_idle else busy_us
                 if turn_us >= known_us or (
-                    start_us >= limit_us and (start_us > now_us or turn_us >= here_us)
+                    start_us >= limit_us and (start_us > now_us or turn_us >= reached_us)
                 ):
                     return False
                 heappop(arrivals)
                 sender = number >> INSTANCE_SHIFT
                 if type(message) in OF_CLIENTS:
-                    if not fresh:
+                    if not finds_cpu_idle:
                         self._queue(turn_us, number, message)
                         continue
                 elif sender in waiting:
@@ -197,7 +198,7 @@ class Inbox:
                     taken[sender] = start_us, turn
             else:
                 return False
-            if not fresh and (
+            if not finds_cpu_idle and (
                 start_us - turn_us > meter.known_wait_us or start_us >= meter.window_end_us
             ):
                 since_us = turn_us if turn_us > host.resumed_us else host.resumed_us
@@ -206,7 +207,7 @@ class Inbox:
             checks = count(message, local_us)
             if checks < 0:
                 event = Receive(local_us, message)
-                self._handle(now_us, start_us, number, event, fresh and number != event_id)
+                self._handle(now_us, start_us, number, event, finds_cpu_idle and number != event_id)
                 return True
             if checks:
                 assert checks == 1, "several checks round otherwise"

@@ -1,9 +1,10 @@
 """Latency models: how long a message takes one way.
 
-A random number is an index into a quantile table. The standard exponential and the standard normal
-are committed as integers (``scenarios/data/quantiles.csv``), because log, exp and cos differ
-between C libraries; the log-normal goes through ``decimal``, whose ``ln`` and ``exp`` are specified
-to the last digit. ``delay_us`` converts a quantile to a link's latency.
+A seed must give the same latencies on every machine, but log, exp and cos differ between C
+libraries. So a random number is an index into a table of quantiles. Those of the standard
+exponential and normal are stored as integers (``scenarios/data/quantiles.csv``); the log-normal is
+computed with ``decimal``, whose ``ln`` and ``exp`` are specified to the last digit. ``delay_us``
+converts a quantile to a link's latency.
 """
 
 from __future__ import annotations

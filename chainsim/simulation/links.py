@@ -1,4 +1,9 @@
-"""Precomputed links between nodes, and the fault rules that apply to them."""
+"""The network's data about links between nodes: the rules of faults, and precomputed receivers.
+
+Each active fault puts a ``LinkRule`` on the links that it affects. ``Target`` and ``Plan`` cache
+what a sender needs to reach one receiver or many. A *word* is a 64-bit random number (``draws``),
+and a *look-ahead queue* lets a CPU work ahead of virtual time (``inbox``).
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,8 @@ CERTAIN: Final = 1 << CHANCE_BITS
 class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of one active fault on one link; a field that is None changes nothing.
 
-    ``salt`` seeds the rule's random numbers. ``flight`` combines all rules of a link at send time.
+    ``salt`` seeds the rule's random numbers. The network combines all rules of a link when a
+    message is sent.
     """
 
     cause: str

@@ -1,7 +1,8 @@
-"""Pauses ``network.loss`` while a long run is idle, so that ``skipping`` gets its sample.
+"""Suspends random message loss (``network.loss``) while a long run is idle.
 
-Only a period without losses can be a sample, and among many validators there is hardly one. The
-pause never helps business: it begins only while no client waits, and any write or fault ends it.
+``skipping`` jumps over idle time once it has seen a sample period without any loss, and among many
+validators there is hardly one. The pause never helps a transaction: it begins only while no client
+waits, and any disk write or fault ends it.
 """
 
 from __future__ import annotations
@@ -37,5 +38,6 @@ class LossPause:
         self._has_begun = False
 
     def _changes(self) -> tuple[int, ...]:
+        """Counters that stay the same as long as nothing is written and no fault acts."""
         writes = sum(host.disk.appended for host in self._world.hosts[1:])
         return writes, self._faults.changes, self._faults.irregularities()

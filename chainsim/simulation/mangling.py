@@ -1,4 +1,10 @@
-"""The state of faults that buffer, drop, delay or corrupt single messages."""
+"""The state of the faults that buffer, drop, delay or corrupt single messages.
+
+The network consults these objects through each link's ``LinkRule``. ``clog``, ``mangle`` and
+``priorities`` are kinds of fault in a scenario. A *hold* is a ``mangle`` fault that keeps the
+matching messages back. ``counted`` tells ``skipping`` whether a fault is still making progress, so
+that its time must not be skipped as idle.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +100,7 @@ class Ranks:
 
     @property
     def counted(self) -> int:
-        """The number of messages so far that brought a change point closer."""
+        """The number of messages so far, up to the last count at which the ranks change."""
         return min(self._seen, max(self._changes, default=0))
 
     def wait_us(self, receiver: int) -> int:
@@ -108,7 +114,7 @@ class Ranks:
 
 
 class Picker:
-    """Numbers the messages that match a fault with ``picks``, and has each chosen or spared."""
+    """Numbers the messages that match a fault, and asks a ``Chooser`` which of them it acts on."""
 
     def __init__(self, choose: Chooser) -> None:
         self._choose: Final = choose
@@ -187,7 +193,11 @@ def corrupted_by(message: Message, draw: int) -> Message:
 @cache
 def _has_fixed_length(kind: type[Message], field: str) -> bool:
     """Whether a field is declared as a tuple such as a pair, which may be optional."""
-    (annotation,) = (it.type for it in msgspec.structs.fields(kind) if it.name == field)
+    (annotation,) = (
+        declared_field.type
+        for declared_field in msgspec.structs.fields(kind)
+        if declared_field.name == field
+    )
     declared = inspect.type_info(annotation)
     options = declared.types if isinstance(declared, inspect.UnionType) else (declared,)
     return any(isinstance(option, inspect.TupleType) for option in options)

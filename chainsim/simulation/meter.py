@@ -1,4 +1,9 @@
-"""Measures the busy time and the queueing delay of a node's CPU, uplink, downlink or disk."""
+"""Measures the busy time and the queueing delay of a node's CPU, uplink, downlink or disk.
+
+The results show where a network's bottleneck is. A *window* is one interval of the time series, and
+a *busy period* is a stretch of work without a break. A delay is *notable* if it exceeds a fixed
+fraction of the protocol's time-out.
+"""
 
 from __future__ import annotations
 
@@ -152,6 +157,8 @@ class Meter:
         return SATURATION_SHARE * self._period_delay_us >= self._timeout_us
 
     def _slow_us(self, now_us: int) -> int:
+        """The length of the current congestion: this busy period if slow, and those carried
+        over."""
         length_us = min(self._free_us, now_us) - self._period_us
         return self._carried_us + (length_us if self._is_slow else 0)
 
@@ -160,6 +167,7 @@ class Meter:
         return slow_us if slow_us >= self._timeout_us else 0
 
     def _end_period(self, now_us: int, break_us: int) -> None:
+        """End a busy period. Its congestion carries over if the break is shorter than its delay."""
         if self._is_slow and break_us < self._period_delay_us:
             self._carried_us = self._slow_us(now_us)
         else:
@@ -168,6 +176,7 @@ class Meter:
         self._period_delay_us = 0
 
     def _advance(self, now_us: int) -> None:
+        """Close the windows that have ended; at ``MAX_WINDOWS``, merge them in pairs."""
         while now_us >= self.window_end_us:
             if len(self._busy) == MAX_WINDOWS:
                 self._busy = self._busy[::2]

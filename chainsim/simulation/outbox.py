@@ -1,7 +1,9 @@
-"""Carries out a node's effects in the simulated world, in the order of ``nodes.host``.
+"""Carries out a simulated node's effects: its disk writes, messages, timers and trace records.
 
-The node's trace records (``emit``) are written just before the messages that wait for the same
-fsync. If an effect triggers a fault that ends the process, the remaining effects are dropped.
+``nodes.host`` decides their order: a message waits until all earlier writes are durable. This
+module adds the time that an fsync takes. The node's trace records (``emit``) are written just
+before the messages that wait for the same fsync. If an effect triggers a fault that ends the
+process, the remaining effects are dropped.
 """
 
 from __future__ import annotations
@@ -93,7 +95,7 @@ class Outbox:
         self.is_applying = False
         if self._disk.appended != appended and host.promised.may_crash:
             host.promised.note()
-        if STEPPED in self._awaited_events and any(type(it) in _WRITES for it in effects):
+        if STEPPED in self._awaited_events and any(type(effect) in _WRITES for effect in effects):
             self._world.faults.happened(now_us, STEPPED, host)
         if self._disk.appended != self._disk.started:
             self._sync(now_us)
@@ -156,6 +158,7 @@ class Outbox:
                 self._world.faults.reaches(now_us, host, "synced")
 
     def _sync(self, now_us: int) -> None:
+        """Start an fsync of all writes so far, or note that they wait for the one in progress."""
         mark = self._queue.sync()
         if not mark:
             if self._waiting_us is None:
@@ -173,6 +176,7 @@ class Outbox:
             self._on_early_sync()
 
     def _synced(self, now_us: int, _event_id: int, mark: int) -> None:
+        """End the fsync of the first ``mark`` writes, and release what waited for it."""
         disk = self._disk
         if mark <= disk.synced:
             return  # the process died meanwhile

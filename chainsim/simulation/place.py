@@ -1,4 +1,8 @@
-"""The state of a simulated machine that persists while its process is down."""
+"""The state of a simulated machine that persists while its process is down.
+
+``NodeSpec`` describes a node to ``World.add_node``. ``HostBase`` is the base class of every host,
+and the part that the network and the faults work with.
+"""
 
 from __future__ import annotations
 
@@ -127,7 +131,7 @@ class HostBase:
         self.packed: Final = instance << RECEIVER_SHIFT
         """This host's index, shifted to the receiver's bit position in an event id."""
         self.word: Final = instance - 1
-        """The index of this host's word among the random words of a broadcast."""
+        """Which of the random numbers drawn for a broadcast belongs to this host as a receiver."""
         self.last_event = self.id_base
         """The id of the last event that this host scheduled; it survives restarts."""
         self.heap: Final = world.scheduler.heap
@@ -164,7 +168,9 @@ class HostBase:
         self.card_free_ns = 0
         self.send_queue: Final = SendQueue()
         self.rules: dict[int, tuple[LinkRule, ...]] = {}
+        """Receiver's instance -> the rules of the faults on the link to it."""
         self.plans: Final[dict[tuple[NodeId, ...], Plan]] = {}
+        """Receivers of a broadcast -> the precomputed links to them."""
         self.targets: Final[dict[str, Target]] = {}
         self.last_to: tuple[NodeId, ...] | None = None
         self.last_plan: Any = None

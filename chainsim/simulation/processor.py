@@ -1,9 +1,18 @@
 """A host's CPU: queues events, runs the node's handler, and charges virtual time for the work.
 
-An event waits until the CPU is free. Then the handler runs, and its cost (``Compute``) keeps the
-CPU busy. After that its effects are released, in order (see ``outbox``).
+A node's handler takes no virtual time by itself; it returns *effects*, such as messages to send.
+Without a price for that work, a validator would have unlimited throughput. So:
 
-Senders take turns at a busy CPU, as in PBFT's rule 32. A full queue drops messages.
+1. An event waits in ``ingress`` until the CPU is free.
+
+2. The handler runs at once, and states its work in ``Compute`` effects. The CPU is then busy for as
+   long as that work costs.
+
+3. Only after that are the effects *released*: carried out in order by ``outbox``. Otherwise a vote
+   could leave before the node had had the time to sign it.
+
+Senders take turns at a busy CPU, so that none can starve the others (rule 32 of this project's PBFT
+specification). A full queue drops messages.
 """
 
 from __future__ import annotations
@@ -72,13 +81,16 @@ class Processor(HostBase):
         """Evaluates the replica's invariants. It is called before each timer event, which is often
         enough to see any lasting state, and much cheaper than after each message."""
         self._fired_us = self._firings = 0
+        """The time of the latest timer event, and the number of timer events at that time."""
         self.ingress: Final = Ingress()
         self.inbox: LookAhead | None = None
         """The look-ahead queue; None if each arrival is a scheduler event."""
         self.busy_until_us = NEVER_US
+        """When the CPU is free again; never while the process is down or paused."""
         self.factor_ppm = PPM
         """The duration of CPU work, relative to normal speed."""
         self.recoveries: Recoveries = ()
+        """When the faults that slow the CPU end, so that unfinished work speeds up."""
         self.slowed_by: tuple[Touched, ...] = ()
         """Effect counters of the faults that slow the CPU."""
         self.work_watched = False
@@ -86,6 +98,7 @@ class Processor(HostBase):
         self.released: list[do.Effect] | None = None
         """The effects to release when the current CPU work ends."""
         self.wake_id = 0
+        """The id of the one valid ``wake`` event; 0 if none is scheduled."""
         self.timers: Final = Timers(self, self.timer_expires)
         self.outbox: Final = Outbox(world, self, self.timers, self._reschedule_release)
 
@@ -93,11 +106,14 @@ class Processor(HostBase):
 
     def arrive(self, now_us: int, event_id: int, message: Message) -> None:
         """Handle an arriving message, or queue it while the CPU is busy."""
+        # A dead process counts as busy for ever, so this one test also catches its messages.
         if self.busy_until_us > now_us:
             self._queue_message(now_us, event_id, message)
             return
         clock = self.clock
         local_us = now_us if clock is None else clock.read(now_us)
+        # Most messages are votes that complete no quorum, and need no full handler. ``count``
+        # records such a vote and returns the number of signatures that it verified, or else -1.
         checks = self.count(message, local_us)
         if checks < 0:
             effects = self.handler(Receive(local_us, message))
@@ -107,6 +123,7 @@ class Processor(HostBase):
             end_us = now_us + (self.slowed(now_us, cost_us) if self.slowed_by else cost_us)
             self.busy_until_us = end_us
             self.cpu_meter.work(now_us, now_us, end_us)
+            # With nothing to release, only a queued event needs a wake-up.
             if self.ingress.waiting:
                 self._wake_at(end_us)
 
@@ -130,8 +147,11 @@ class Processor(HostBase):
         arrive(now_us, event_id, message)
 
     def arrive_in_order(self, now_us: int, event_id: int, message: Message) -> None:
-        """Handle or queue a message of a connection. All events of one sender share one queue, and
-        flow control takes the place of that queue's limit."""
+        """Handle or queue a message that came over an ordered connection, such as TCP.
+
+        All events of one sender share one queue, or priorities would reorder its stream. That queue
+        has no limit, since a connection has flow control and drops nothing.
+        """
         world = self._world
         sender = world.hosts[event_id >> INSTANCE_SHIFT]
         if self.node is not None and world.recorder.messages:
@@ -144,8 +164,11 @@ class Processor(HostBase):
             self.arrive(now_us, event_id, message)
 
     def link_changed(self, now_us: int, peer: HostBase, mark: do.Send | None) -> None:
-        """Tell the node of a new connection to ``peer``, or of a reset if ``mark`` is None. The
-        event is queued behind the peer's messages, and ``mark`` precedes its effects."""
+        """Tell the node of a new connection to ``peer``, or of a reset if ``mark`` is None.
+
+        The event is queued behind the peer's earlier messages. ``mark`` is sent before anything
+        that the node sends in response.
+        """
         if self.busy_until_us > now_us:
             self._queue_in_order(now_us, peer, (LinkChanged, 0, (peer, mark)))
             return
@@ -163,6 +186,7 @@ class Processor(HostBase):
 
     def timer_expires(self, now_us: int, event_id: int, key: TimerKey) -> None:
         """Handle a timer event, or queue it while the CPU is busy."""
+        # Cancelling or restarting a timer leaves its old event in the heap, to be ignored here.
         if not self.timers.runs(key, event_id):
             return
         if self.busy_until_us > now_us:
@@ -181,16 +205,18 @@ class Processor(HostBase):
             self._fired_us, self._firings = now_us, 0
             self.inspect(now_us)
         self._firings += 1
+        # A timer that keeps restarting itself with no delay would stop virtual time for ever.
         assert self._firings < MAX_FIRINGS, f"the timer {key[0]} of {self.id} fires without end"
         self.timers.forget(key)
         incarnation = self.incarnation
         self.outbox.emit(now_us, key)
         self._world.faults.happened(now_us, "timer-fired", self)
+        # A fault that waited for this timer may just have killed the process.
         if self.incarnation == incarnation:
             self._work(now_us, TimerFired(self.local(now_us), key))
 
     def request_view_change(self, now_us: int, event_id: int, touched: Touched) -> None:
-        """Tell a voting validator to call for its next view, as soon as the CPU is free."""
+        """For a fault: make a voting validator start a view change as soon as its CPU is free."""
         node = self.node
         if not isinstance(node, Validator) or node.halted or node.id not in node.committee:
             return
@@ -215,10 +241,12 @@ class Processor(HostBase):
         item = Receive, event_id, message
         if not self.ingress.push(class_, event_id >> INSTANCE_SHIFT, item, now_us):
             self.lose(now_us, event_id, message, "overflow")
+        # One wake-up serves the whole queue. A paused process gets its own when it resumes.
         elif not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)
 
     def _queue_own(self, now_us: int, item: Item) -> None:
+        """Queue a local event, such as a timer, which goes before all messages."""
         self.ingress.push(OWN, self.instance, item, now_us)
         if not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)
@@ -255,6 +283,7 @@ class Processor(HostBase):
             self.outbox.apply(now_us, effects)
             return
         self.busy_until_us = now_us + cost_us
+        # The cost is one effect itself, so a list of one has nothing to release.
         if len(effects) > 1:
             self.released = effects
             self.begun_us = now_us
@@ -288,7 +317,7 @@ class Processor(HostBase):
         return cost_us
 
     def slowed(self, start_us: int, cost_us: int) -> int:
-        """The cost of a piece of work under the faults that slow the CPU; counts their effects."""
+        """The duration of work under the faults that slow the CPU; adds to their counters."""
         for touched in self.slowed_by:
             touched.add(SLOWED)
         return finish_us(start_us + cost_us * self.factor_ppm // PPM, self.recoveries) - start_us
@@ -316,6 +345,8 @@ class Processor(HostBase):
 
     def wake(self, now_us: int, event_id: int, _payload: None) -> None:
         """Release the effects of the finished CPU work, then handle the queued events."""
+        # A crash, a pause or a later wake-up has replaced this event. Acting on it would release
+        # effects too early, or those of another process.
         if event_id != self.wake_id:
             return
         self.wake_id = 0
@@ -326,6 +357,7 @@ class Processor(HostBase):
         if self.inbox is not None:
             self.inbox.advance(now_us)
             return
+        # Some events cost nothing, so several may be handled before the CPU is busy again.
         while self.ingress.waiting and self.busy_until_us <= now_us:
             action, event_id, payload = self.dequeue(now_us)
             if action is Receive:
@@ -338,6 +370,7 @@ class Processor(HostBase):
         """Take the next event that waits for the CPU, and measure its wait."""
         ingress = self.ingress
         item = ingress.pop()
+        # Time for which the process was paused is not queueing delay.
         since_us = max(ingress.popped_us, self.resumed_us)
         if self.cores is not None:
             self.cores.dequeued(now_us, since_us)
@@ -353,7 +386,7 @@ class Processor(HostBase):
             self.link_changed(now_us, *payload)
         elif action is LeaveView:
             self._leave_view(now_us)
-        elif self.timers.runs(payload, event_id):
+        elif self.timers.runs(payload, event_id):  # it may have been cancelled while it waited
             self.ingress.grant_turns()
             self._fire(now_us, payload)
 

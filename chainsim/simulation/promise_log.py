@@ -1,4 +1,10 @@
-"""Records a replica's durable commitments after each write, to check that a boot restores them."""
+"""Records what a replica has committed itself to, such as its votes, to check that a boot restores
+it.
+
+A validator that forgets a vote in a crash could contradict it. So the host notes the replica's
+``Promises`` after each write, and after a restart compares those that had to survive with those
+that the replica has read back.
+"""
 
 from __future__ import annotations
 
@@ -40,9 +46,9 @@ class PromiseLog:
         assert self.may_crash, "a fault that ends processes is missing from ENDS_PROCESSES"
         disk = self._disk
         durable = {"synced": disk.synced, "written": disk.appended}.get(survival, -1)
-        kept = [entry for entry in self._log if entry[0] <= durable]
+        surviving = [entry for entry in self._log if entry[0] <= durable]
         self._log.clear()
-        self._log.extend(kept[-1:])
+        self._log.extend(surviving[-1:])
         self._read = None
 
     def booted(self) -> tuple[Promises, Promises] | None:

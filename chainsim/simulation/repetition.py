@@ -1,4 +1,9 @@
-"""Counts the messages and work of a sampled period once more for each skipped one."""
+"""Keeps a run's statistics right when idle time is skipped.
+
+An idle network repeats the same messages in every period. ``skipping`` simulates one period as a
+sample, and jumps over the following ones. This module counts the sample's messages and work once
+more for each skipped period.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +64,7 @@ class Repetition:
         for counter, added in zip(counts, self._added, strict=False):
             for key, count in added.items():
                 counter[key] -= count
-        return Totals(now_us, counts, [it.busy_us for it in self._meters()])
+        return Totals(now_us, counts, [meter.busy_us for meter in self._meters()])
 
     def repeat(self, first: Totals, last: Totals, since_us: int, times: int) -> None:
         """Count what happened between two totals ``times`` times more, from ``since_us`` on."""
@@ -108,8 +113,9 @@ class Repetition:
 
     def _counters(self) -> list[dict[Any, int]]:
         network = self._world.network
-        effects = (it.touched.counts for it in self._faults.active)
-        deeds = (it.counts for each in self._faults.active for it in each.touched.nodes.values())
+        touched = [window.touched for window in self._faults.active]
+        effects = (fault.counts for fault in touched)
+        deeds = (node.counts for fault in touched for node in fault.nodes.values())
         traffic = network.sent, network.dropped, network.transmission.duplicated
         return [*traffic, self._world.rejected, *effects, *deeds]
 

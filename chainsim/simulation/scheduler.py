@@ -1,9 +1,16 @@
-"""The event queue: a heap of tuples with exactly one possible order.
+"""The simulation's event queue: a heap of tuples with exactly one possible order.
 
-Events are ordered by ``(time_us, priority, event_id)``. The id packs (instance, counter, receiver
-instance, copy) into one integer, so it is unique and names the cause of the event. The order never
-depends on when an event was queued, and payloads are never compared. An *instance* is a host's
-index (0 is the world itself). Its counter survives restarts.
+Virtual time jumps from one event to the next. A seed must always give the same run, so ties are
+never left to the heap: events are ordered by ``(time_us, priority, event_id)``.
+
+The id packs (instance, counter, receiver instance, copy) into one integer. An *instance* is a
+host's index (0 is the world itself), and each has its own counter, which survives restarts. With
+one global counter, the order would depend on when each event was queued, and a fast path that
+queues an event early would change the run. Unique ids also keep the heap from comparing actions and
+payloads, which have no order.
+
+A *barrier* is a time at which something may change or inspect the nodes from outside: a fault, or
+the check whether the run may stop. A CPU that works ahead (see ``inbox``) must not pass one.
 """
 
 from __future__ import annotations
@@ -18,7 +25,10 @@ Action = Callable[[int, int, Any], None]
 """Called with (now_us, event_id, payload)."""
 
 Entry = tuple[int, int, int, Action, Any]
+"""(time_us, priority, event_id, action, payload). A plain tuple, because heaps compare it fast."""
 
+# Priorities: within one microsecond, the lower number runs first. So a crash at time t precedes a
+# message that arrives at t, and a node finishes its own work before it takes new input.
 HALT: Final = -1
 """The priority of the event that stops a run for observation: first in its microsecond."""
 FAULT: Final = 0
@@ -35,7 +45,9 @@ KERNEL: Final = 9
 """The last priority of a microsecond, used for the check whether the run may stop. An event of this
 priority without a payload only observes."""
 END: Final = 10
+"""The priority of the marker that ends ``run``, after all other events of its microsecond."""
 
+# The bits of an event id, from the top: instance (12), counter (36), receiver (12), copy (4).
 INSTANCE_SHIFT: Final = 52
 COUNTER_SHIFT: Final = 16
 RECEIVER_SHIFT: Final = 4
@@ -44,8 +56,10 @@ NEXT_EVENT: Final = 1 << COUNTER_SHIFT
 INSTANCES: Final = 1 << 12
 """The maximum number of instances, including the world's own."""
 COPIES: Final = 1 << RECEIVER_SHIFT
+"""The number of copies of one message to one receiver that ids can tell apart."""
 
 NEVER_US: Final = 1 << 62
+"""A time later than any event."""
 CHUNK: Final = 4096
 """The number of events between two progress reports."""
 
@@ -86,6 +100,7 @@ class Scheduler:
         """An observer that ``run`` calls after each event, in place of progress reports."""
         self._counter = 0
         self._barriers: list[int] = []
+        """A heap of the times of barriers; see the module's docstring."""
         self._far: list[Entry] = []
         """A heap of the submissions that aren't in ``heap`` yet; see ``push_far``."""
         self._latest_near: Entry | None = None
@@ -94,6 +109,7 @@ class Scheduler:
     def push(
         self, at_us: int, priority: int, event_id: int, action: Action, payload: Any = None
     ) -> None:
+        """Schedule an event under an id that the caller has made."""
         heappush(self.heap, (at_us, priority, event_id, action, payload))
         if priority == FAULT:
             heappush(self._barriers, at_us)
@@ -108,12 +124,17 @@ class Scheduler:
         return event_id
 
     def push_far(self, at_us: int, action: Action, payload: Any) -> None:
-        """Like ``push_own``, for submissions of clients. There may be a million of them, which
-        would slow down every event. So ``heap`` holds only the next one, and ``action`` has to call
-        ``bring_near``."""
+        """Schedule a client's submission, which may be far in the future.
+
+        A run may plan a million of them, and so large a heap would slow down every event. So
+        ``heap`` holds only the next ones. ``action`` must call ``bring_near``, or the later
+        submissions would never run.
+        """
         self._counter += 1
         entry = (at_us, CLIENT, self._counter << COUNTER_SHIFT, action, payload)
         near = self._latest_near
+        # Invariant: every entry of ``_far`` is later than ``_latest_near``, so none is overdue by
+        # the time that ``bring_near`` moves it.
         if near is None or entry < near:
             heappush(self.heap, entry)
             self._latest_near = near or entry
@@ -139,6 +160,7 @@ class Scheduler:
         def is_cancelled(entry: Entry) -> bool:
             return entry[3] == action and (payload is None or entry[4] is payload)
 
+        # Change the list in place: hosts and the running loop hold references to it.
         self.heap[:] = [entry for entry in self.heap if not is_cancelled(entry)]
         heapify(self.heap)
 
@@ -152,10 +174,12 @@ class Scheduler:
     def finish(self, now_us: int, _event_id: int, _payload: Any) -> None:
         """Scheduler action that ends the run at this event."""
         self.now_us = now_us
+        # An exception spares the loop a test for the end after every event.
         raise _Finished
 
     def halt(self, now_us: int) -> None:
         """Ends the run after the event that is being handled; at most once per event."""
+        # A second marker would tie with this one in time, priority and id.
         heappush(self.heap, (now_us, HALT, 0, self.finish, None))
 
     def step(self) -> int:
@@ -178,6 +202,7 @@ class Scheduler:
         would scan shared messages again and again."""
         if until_us < self.now_us:
             return
+        # The end is an event too, so the loop never finds the heap empty.
         heappush(self.heap, (until_us, END, 0, self.finish, None))
         heappush(self._barriers, until_us)
         try:
@@ -190,8 +215,8 @@ class Scheduler:
             self._forget_end()
 
     def run_overdue(self, now_us: int) -> None:
-        """Run the events before ``now_us``, each at its own time. A request to halt that one of
-        them makes takes effect at ``now_us``."""
+        """Run the events before ``now_us``, each at its own time. If one of them halts the run,
+        that takes effect at ``now_us``."""
         heap, ending = self.heap, None
         while heap and heap[0][0] < now_us:
             at_us, priority, event_id, action, payload = heappop(heap)
@@ -212,11 +237,14 @@ class Scheduler:
             action(at_us if priority == CLIENT else now_us, event_id, payload)
 
     def discard(self) -> None:
+        """Drop all pending events."""
         self.heap.clear()
         self._far.clear()
         self._latest_near = None
 
     def _loop(self, on_chunk: Callable[[], None] | None) -> None:
+        """Run events until one raises ``_Finished``. Every event of a run passes through here, so
+        the counter and the time are updated only once per chunk."""
         heap = self.heap
         pop = heappop
         done = now_us = 0
@@ -234,6 +262,7 @@ class Scheduler:
             self.events += done
 
     def _observed_loop(self, after_event: Callable[[], None]) -> None:
+        """Run events until one raises ``_Finished``, and call ``after_event`` after each."""
         with suppress(_Finished):
             while True:
                 now_us, _, event_id, action, payload = heappop(self.heap)
@@ -243,10 +272,10 @@ class Scheduler:
                 after_event()
 
     def _forget_end(self) -> None:
-        """Remove the end markers left by a run that stopped early."""
-        kept = [entry for entry in self.heap if HALT < entry[1] < END]
-        if len(kept) != len(self.heap):
-            self.heap[:] = kept
+        """Remove the end markers of a run that stopped early, or they would end the next run."""
+        pending = [entry for entry in self.heap if HALT < entry[1] < END]
+        if len(pending) != len(self.heap):
+            self.heap[:] = pending
             heapify(self.heap)
 
 

@@ -46,8 +46,9 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
     estimates_from_us: int | None = None
-    """The time from which idle time is also skipped on unreliable links, under Byzantine
-    validators and for a ``Node``. None: never, and all votes for empty blocks are simulated."""
+    """The time from which idle time is skipped even where that is only an estimate: on unreliable
+    links, under Byzantine validators, and for users' protocols (``chainsim.Node``). None: never,
+    and all votes for empty blocks are simulated."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000
@@ -57,12 +58,14 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     work_stays_slow: bool = False
     """Whether work keeps a fault's factor after that has ended; only to replay an older run."""
     release_ignores_hold_until: bool = False
-    """Whether a released message passes other faults' ``hold_until``; only for older finds."""
+    """Whether a released message ignores other faults' ``hold_until``; only to replay an older
+    run."""
     unsteady_faults: tuple[str, ...] = ()
     """Further kinds of fault that prevent skipping idle time; only to replay an older run."""
 
     def may_estimate(self, now_us: int) -> bool:
-        """Whether the run is long by now; see ``estimates_from_us``."""
+        """Whether the run has lasted long enough for inexact skipping; see
+        ``estimates_from_us``."""
         return self.estimates_from_us is not None and now_us >= self.estimates_from_us
 
     @property

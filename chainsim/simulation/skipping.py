@@ -1,4 +1,7 @@
-"""Skips time in which all nodes only repeat themselves (``consensus.idle``).
+"""Skips time in which all nodes only repeat themselves, so that simulating days takes seconds.
+
+An idle node *declares* its state and its repeating timers (``consensus.idle``). A *look* is a
+periodic check whether all nodes are idle, and a *sample* is a snapshot taken at a look.
 
     watching ── all are idle ──> sampling ── the same a period later ──> suspended
        ^                            │ something changed                      │ another event is due
@@ -71,7 +74,9 @@ class Sample(NamedTuple):
     def period_us(self) -> int:
         """The shortest skippable period that suits every node, and in which each timer fires."""
         unit_us = lcm(*(idle.period_us for idle in self.declared.values()))
-        periods_us = [it for idle in self.declared.values() for it in idle.timers.values()]
+        periods_us = [
+            timer_us for idle in self.declared.values() for timer_us in idle.timers.values()
+        ]
         periods_us += [_clock(host).delay(idle.period_us) for host, idle in self.declared.items()]
         return -(-max(periods_us) // unit_us) * unit_us
 
@@ -155,7 +160,7 @@ class Skipper:
             is_any_idle = any(self._declaration(now_us, host) for host in world.validators)
             self._loss_pause.review(may_skip=is_any_idle and self._faults.is_steady())
         before = self._activity
-        faults, writes = self._faults, sum(it.disk.appended for it in world.validators)
+        faults, writes = self._faults, sum(host.disk.appended for host in world.validators)
         changes = faults.changes + self.retransmissions.changes
         # A paused node's full queue overflows in every period alike, so that is no random loss.
         self._activity = (
@@ -358,5 +363,9 @@ def _in_virtual_time(idle: Idle, clock: Clock, now_us: int) -> Idle:
 def _essence(sample: Sample) -> object:
     """The part of a sample that stays the same while idle: node states and non-repeating timers."""
     states = [(host, idle.state, tuple(idle.timers)) for host, idle in sample.declared.items()]
-    due_us = sample.due_us.items()
-    return states, {it: at for it, at in due_us if it[1] not in sample.declared[it[0]].timers}
+    other_timers = {
+        (host, key): at_us
+        for (host, key), at_us in sample.due_us.items()
+        if key not in sample.declared[host].timers
+    }
+    return states, other_timers

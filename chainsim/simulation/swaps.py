@@ -1,4 +1,5 @@
-"""Temporarily patches functions in memory, to apply mutants."""
+"""Temporarily patches functions in memory, to apply mutants: deliberate bugs that test the
+checks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The timers of one host, which follow its possibly skewed clock."""
+"""The timers of one simulated machine, which follow its clock even if a fault makes that drift."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ class Timers(nodes.host.Timers):
         self._host = host
         self._on_expiry = on_expiry
         self.ids: Final[dict[TimerKey, int]] = {}
+        """Timer key -> the id of its pending event. Older events stay in the heap, and are
+        ignored."""
 
     def set(self, now_us: int, key: TimerKey, delay_us: int) -> None:
         """(Re)arms ``key`` to expire after ``delay_us`` of the node's local clock."""

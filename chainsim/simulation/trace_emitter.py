@@ -28,7 +28,8 @@ class TraceEmitter:
     def __init__(
         self, world: Cluster, protocol: Declaration, record: Callable[[Record], None]
     ) -> None:
-        """``record`` writes the steps of nodes to the trace; a fault may have to explain them."""
+        """``record`` writes a record to the trace; the fault ``diverge`` may correct it on the
+        way."""
         self._world = world
         self._recorder = world.recorder
         self._stable = self._term = 0
@@ -85,11 +86,14 @@ class TraceEmitter:
         self._recorder.note(Routed(now_us, host.id, effect.node))
 
     def _milestone(self, now_us: int, host: SimHost, effect: Milestone) -> None:
+        """Record a step of the protocol, such as a stable checkpoint, and tell the faults of it."""
         host.outbox.emit(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
         if event == "checkpoint-stable":
             if effect.certified is not None:
                 self._recorder.detail(Certified(now_us, host.id, effect.certified))
+            # Send counts (see ``draws``) are pruned at checkpoints. Clients and observers reach
+            # none, so theirs are pruned when the first validator does.
             host.occurrences.stable(sequence)
             if sequence > self._stable:
                 self._stable = sequence

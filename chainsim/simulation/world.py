@@ -7,9 +7,16 @@
     world.submit(1_000_000, "exchange-a", operation)
     world.run(until_us, stop=world.settled)
 
-One seed gives one run. The parts are ``scheduler`` (event order), ``draws`` (randomness),
+A ``World`` only connects its parts: ``scheduler`` (event order), ``draws`` (randomness),
 ``network``, ``host`` (process life cycle), ``processor`` (CPU), ``devices``, ``faults``,
 ``dispatch`` (when clients get their submissions) and ``skipping`` (idle time).
+
+One seed gives one run, however often the caller pauses it to look. Without that, a failure could
+not be replayed. So nothing here reads a real clock, and observing never changes the order of
+events.
+
+A *verb* is a scenario's action, such as ``admit``, which can bring a new node into a running world.
+An *outsider* is an attacker that is no node of the network.
 """
 
 from __future__ import annotations
@@ -91,7 +98,7 @@ class World:
         self.first_committee: Committee | None = None
         """The committee of the genesis, which tells the leader while no validator runs."""
         self.plain = False
-        """Disables all fast paths; results are identical."""
+        """Whether to disable all fast paths. Tests use it to check that they change no result."""
         self.hosts: list[SimHost] = [cast("SimHost", None)]
         """Indexed by instance number; index 0 is a placeholder for the world itself."""
         self.validators: list[SimHost] = []
@@ -101,8 +108,8 @@ class World:
         self.latecomers: dict[str, NodeId] = {}
         """The names that faults may use before their nodes ``join``, each with the node's id."""
         self.admissions: dict[NodeId, int] = {}
-        """The nodes that planned verbs start, each with the time until which its party has only a
-        client; 0 if the client starts with the node."""
+        """Node that a verb will start -> the time until which its party has only a client; 0 if the
+        client starts with the node."""
         self.entrants: set[NodeId] = set()
         """The nodes that verbs bring, whether they have joined or started with the others."""
         self.joined: set[NodeId] = set()
@@ -131,11 +138,13 @@ class World:
         self._stepping = False
         """Whether the caller may add events after each step."""
         self._checking = False
+        """Whether a check of the stop condition is scheduled."""
         self._started = False
 
     # Building
 
     def _network(self, declared: bool) -> Network:
+        """Build the network model. ``declared``: the protocol itself asks for ordered links."""
         scheduler, settings, recorder = self.scheduler, self.settings, self.recorder
         if self.MODELS_CONNECTIONS and settings.network.transport == "tcp":
             from chainsim.simulation.network.tcp import TcpNetwork
@@ -157,6 +166,8 @@ class World:
             raise SimulationError(f'two nodes are called "{id_}"')
         if len(self.hosts) >= INSTANCES:
             raise SimulationError(f"a simulation can have at most {INSTANCES - 1} nodes")
+        # Hosts are numbered in the order of adding, and the first committee takes the first
+        # numbers.
         if kind == "validator" and spec.seat and len(self.validators) < len(self.hosts) - 1:
             raise SimulationError(f'validator "{id_}" must be added before other kinds of node')
         host = self._host(spec)
@@ -169,6 +180,8 @@ class World:
         self.network.hosts[id_] = host
         if namesake is not None:  # a party's new node takes over the name from its client
             self.network.operator_clients[id_] = namesake.id
+        # Replies are addressed to a party, so its name must lead to its client. If a node has that
+        # name already, the client is noted separately.
         if party in self.network.hosts and party != id_:
             self.network.operator_clients[party] = id_
         elif party:
@@ -207,6 +220,8 @@ class World:
         """Submit an operation to a client at ``at_us``, without waiting for any planned step.
         Raises ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
+        # Even this goes through the dispatcher, which matches a client's answers to its submissions
+        # by their order, and would be misled by one that it hadn't seen.
         if not self.closed:
             self.dispatch.add(
                 DispatchStep(host.id, Submission(at_us, node, "", operation, cosigners, via=via))
@@ -230,6 +245,8 @@ class World:
         """Speed up the run by letting CPUs process queued messages early, with the same result. No
         effect if detailed records are needed. Not for runs that are stepped or get more faults."""
         recorder = self.recorder
+        # Working ahead is exact only if nothing watches single messages or changes a node without
+        # notice, and only for the simple CPU that ``Inbox`` models.
         if (
             self._started
             or self.plain
@@ -271,6 +288,7 @@ class World:
             scheduler.run(until_us, on_chunk)
         finally:  # an interrupted run is judged too
             self.skipper.retransmissions.count(scheduler.now_us)
+        # Bring the counters up to date with skipped time, or a reader would see too little.
         self.skipper.count(scheduler.now_us)
         self.skipper.report_pause(scheduler.now_us)
         self.skipper.empty_blocks.count()
@@ -300,21 +318,26 @@ class World:
         return priority != KERNEL
 
     def _start(self) -> None:
+        """On the first call, schedule the boot of all nodes."""
         if not self._started:
             self._started = True
+            # Boots are events, so that a fault at time 0 can keep a node from starting.
             for host in self.hosts[1:]:
                 self.scheduler.push(0, FAULT, host.id_base, self._boot, host)
             if self.settings.skip_idle and self.KIND == "simulated":
                 self.skipper.start()
 
     def _check_later(self, now_us: int) -> None:
+        """Schedule the next check of the stop condition, at a multiple of ``STOP_CHECK_US``."""
         self._checking = True
-        # Settling may take days of virtual time, and its exact end affects no digest.
+        # After ``close``, open requests may take days of virtual time to settle, and the exact end
+        # doesn't affect the trace's digest. So the gaps grow by 0.5 % of the time since then.
         slack_us = (now_us - self._closed_us) // 200 if self.closed else 0
         at_us = ((now_us + slack_us) // STOP_CHECK_US + 1) * STOP_CHECK_US
         self.scheduler.push_own(at_us, KERNEL, self._check)
 
     def _check(self, now_us: int, event_id: int, payload: None) -> None:
+        """End the run if the stop condition holds; otherwise schedule the next check."""
         self._stop_checks += 1
         self._checking = False
         if self._stop is None:
@@ -324,7 +347,8 @@ class World:
         if self._stop():
             self.scheduler.finish(now_us, event_id, payload)
         if not self._stepping and not self.closed:
-            # Nothing changes before the next event. Once closed, deadlines depend on time alone.
+            # Nothing changes before the next event, so checks until then would be wasted. That is
+            # not so once the world is closed, when a deadline can pass without any event.
             now_us = max(now_us, self.scheduler.heap[0][0] - 1)
         self._check_later(now_us)
 
@@ -393,6 +417,8 @@ class World:
         self.skipper.retransmissions.release_all(self.now_us)
         self.closed, self._closed_us = True, self.now_us
         self.faults.close()
+        # Records wait for the disk, in case a crash undoes their step. Without this, the checks
+        # would miss the last steps of the run.
         for host in self.validators:
             host.outbox.emit_all(self.now_us)
         self.emit_fault_outcomes()
@@ -422,6 +448,8 @@ class World:
         min_us = host.machine.disk.fsync
         if not min_us:
             return 0
+        # The time is between one and two times the minimum. The draw is named after the host and
+        # the write, so it doesn't depend on how many other draws came before it.
         time_us = min_us + self.draws.below(b"fsync/%d/%d" % (host.instance, mark), min_us + 1)
         for touched in host.fsyncs_slowed_by:
             touched.add(SLOW_FSYNCS)

@@ -39,6 +39,7 @@ class Cores:
         self._free_us = [0] * count
         """A heap of the times at which the cores are free."""
         self._taken = (-1, 0)
+        """When the latest event left the queue, and since when it had waited; -1 if none did."""
         self._loaded_us = self._remainder = 0
 
     def stop(self, now_us: int) -> None:

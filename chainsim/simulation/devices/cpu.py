@@ -1,4 +1,8 @@
-"""One modelled CPU per node: the cost of work, and the queues in front of it."""
+"""The queues in front of a node's simulated CPU, and the trace record of its work.
+
+``processor`` puts events here while the CPU is busy. There are three *classes* of events, in order
+of priority: the node's own, consensus messages, and client requests.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 An fsync makes everything durable that was appended before it started (group commit), and advances
 each file's durable position. Later appends wait for the next one. A crash leaves the files as bytes
 (``nodes.durable``), and a boot reads nothing else.
+
+An *area* is one of a node's files, such as its log of votes. Faults can make the disk skip fsyncs
+(``lies``), keep part of an unsynced write (``tears``), or flip bits (``rot``).
 """
 
 from __future__ import annotations
@@ -116,15 +119,15 @@ class Disk(nodes.host.Disk):
     def crash(self, survival: Survival) -> int:
         """Apply a crash, keeping the writes that ``survival`` selects. Returns the number of the
         last write up to which the vote log is complete."""
-        outlives = self.synced
+        last_surviving = self.synced
         if survival == "written":
             self._flush(self._cached)
             for area in {write.area: None for write in self._pending}:
                 self._files[area].hold_mark()
             self._flush(self._pending)
-            outlives = self.appended
+            last_surviving = self.appended
         elif survival == "synced":
-            outlives = self._cut_power()
+            last_surviving = self._cut_power()
         elif survival == "unnoticed":
             self.format()
         else:
@@ -133,7 +136,7 @@ class Disk(nodes.host.Disk):
         self._pending.clear()
         self._buffered.clear()
         self.started = self.synced = self.appended
-        return outlives
+        return last_surviving
 
     def _cut_power(self) -> int:
         """Drop the unsynced writes, except any part that a ``torn-write`` fault keeps."""
@@ -156,10 +159,10 @@ class Disk(nodes.host.Disk):
             size = sum(len(piece) for piece in file.pieces(writes))
             if size:
                 file.hold_mark()
-                left = stream.below(size + 1)
-                if left:
+                surviving_bytes = stream.below(size + 1)
+                if surviving_bytes:
                     self.torn_effects.add(TORN_FILES)
-                kept = file.tear(writes, left)
+                kept = file.tear(writes, surviving_bytes)
                 if area == "log":
                     complete_writes = kept
         return complete_writes
@@ -203,10 +206,10 @@ class Disk(nodes.host.Disk):
             return Found({})  # nothing was ever written
         for file in self._files.values():
             file.read()
-        found = self.peek()
-        if found.forgotten:
-            return found
+        contents = self.peek()
+        if contents.forgotten:
+            return contents
         self._booted = True
-        for area, reading in found.files.items():
+        for area, reading in contents.files.items():
             self._files[area].settle(reading)
-        return found
+        return contents

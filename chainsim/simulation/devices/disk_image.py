@@ -2,6 +2,9 @@
 
 Most records are never read, and all are immutable. So they are encoded only when a process boots, a
 fault damages bytes, or the size is needed. The bytes don't depend on when that happens.
+
+A *frame* is one encoded record, and the *mark* is the position up to which the file is durable. A
+compaction replaces the file by one of the next *generation*.
 """
 
 from __future__ import annotations
@@ -108,16 +111,16 @@ class FileImage:
     def pieces(self, writes: Sequence[Write]) -> list[bytes]:
         """The bytes of each write: a frame for an append, a complete file for a compaction."""
         id_, place = self._id, self.records
-        found = []
+        pieces = []
         for write in writes:
             if isinstance(write, Persist):
                 place += 1
-                found.append(wal.frame(id_.key, place, encode(write.record)))
+                pieces.append(wal.frame(id_.key, place, encode(write.record)))
             else:
                 records = write.records
                 id_, place = FileId(self._owner, self._area, id_.generation + 1), len(records)
-                found.append(wal.new_file(id_, [encode(record) for record in records]))
-        return found
+                pieces.append(wal.new_file(id_, [encode(record) for record in records]))
+        return pieces
 
     def tear(self, writes: Sequence[Write], keep: int) -> int:
         """Store only the first ``keep`` bytes of ``writes``; return the number of complete writes.

@@ -1,4 +1,7 @@
-"""The signing keys on a validator's disk, and those that an operator adds."""
+"""The signing keys of a simulated validator, as key rotations add and erase them.
+
+A key is derived from its *generation*, a sequence number, so only those numbers are stored.
+"""
 
 from __future__ import annotations
 
@@ -27,12 +30,23 @@ class KeyRing:
 
     def rotate(self, in_force: bytes | None) -> None:
         """Add a new key, and erase the used keys older than ``in_force``, if that is given."""
-        held = self.generations
-        oldest = next((each for each in held if self._make(each).public_key == in_force), held[0])
+        generations = self.generations
+        oldest = next(
+            (
+                generation
+                for generation in generations
+                if self._make(generation).public_key == in_force
+            ),
+            generations[0],
+        )
         if in_force is not None:
             self._served.add(oldest)
-        kept = (each for each in held if each >= oldest or each not in self._served)
-        self.generations = (*kept, held[-1] + 1)
+        kept = (
+            generation
+            for generation in generations
+            if generation >= oldest or generation not in self._served
+        )
+        self.generations = (*kept, generations[-1] + 1)
         self._unstored = True
 
     def is_next(self, public_key: bytes | None) -> bool:

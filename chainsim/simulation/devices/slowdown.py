@@ -1,11 +1,15 @@
-"""The end of work that outlasts a fault which slows its CPU or disk."""
+"""Computes when slowed work ends, if the fault that slows its CPU or disk ends first.
+
+Work is timed when it begins, at the device's speed of that moment. The part that is left when a
+fault ends runs faster again.
+"""
 
 from __future__ import annotations
 
 from scenarios.support.rng import PPM
 
 Recoveries = tuple[tuple[int, int], ...]
-"""The end and the factor of each fault that slows a device for a limited time, by their ends."""
+"""(end time, slow-down factor in ppm) of each fault that slows a device, earliest end first."""
 
 
 def finish_us(slowed_us: int, recoveries: Recoveries) -> int:

@@ -1,4 +1,4 @@
-"""Decides when each step of the plan is handed to its client, in simulated and in real runs.
+"""Decides when each *step* (planned transaction) is handed to its client, in any kind of run.
 
 A step goes out at its planned time, or later, when its prerequisites have results
 (``scenarios.plan.order``). The dispatcher stands for what participants know: they see the ledger,
@@ -19,21 +19,29 @@ Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effect
 and ``driver`` connects it to a world. The dispatcher decides when a step is sent; ``waiting`` keeps
 the step until then, and ``attempts`` follows it to its result.
 
-``steps`` has the queues that keep the order, and ``funds`` tells which steps need recent money.
-``resending`` finds the refused steps that get another attempt.
-One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
-shows that the steps planned before it have brought them.
-``verbs`` executes verbs. ``verb_waits`` makes a step wait for what its verb needs, ``verb_holds``
-keeps it meanwhile, and ``verb_deadlines`` ends the wait. ``verb_progress`` takes each ``verb_run``
-to its outcome, and ``verb_order`` keeps verbs in order while a party is absent.
-``moves`` gives the transfers of a ``move`` their amounts, and ``purchases`` chooses the account
-that pays for a deal if the usual one can't. ``stock_counts`` completes a vault's report.
-``permissions`` follows the ledger's parties, licences and seats. ``governance_order`` makes verbs
-wait for changes of those, and ``seat_changes`` ends a verb once its change of seats is in force.
-``admissions`` holds the vote on a seat until ``candidates`` shows that its node follows the chain.
-``censored`` finds the clients whose requests a coalition keeps out.
-``newcomers`` keeps the steps whose signer is not registered yet.
-``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.
-``day_end`` holds the repayments of credit until the payments of the day have ended, and
-``arrears`` keeps the securities that are still owed out of the pledges.
+The order of steps:
+
+- ``steps`` has the queues that keep the order, and ``funds`` tells which steps need recent money.
+- ``resending`` finds the refused steps that get another attempt. One that lacked funds is sent
+  again if ``timeline`` shows that steps planned before it have brought them.
+- ``censored`` finds the clients whose requests Byzantine nodes keep out.
+- ``newcomers`` keeps the steps whose signer is not registered yet.
+
+*Verbs*, a scenario's actions of several steps, such as a sale:
+
+- ``verbs`` executes them, and ``verb_progress`` takes each ``verb_run`` to its outcome.
+- ``verb_waits`` makes a step wait for what its verb needs, ``verb_holds`` keeps it meanwhile, and
+  ``verb_deadlines`` ends the wait. ``verb_order`` keeps verbs in order while a party is absent.
+- ``permissions`` follows the ledger's parties, licences and *seats* in the validator set, and
+  ``governance_order`` makes verbs wait for changes of those.
+- ``admissions`` holds the vote on a seat until ``candidates`` shows that its node follows the
+  chain, and ``seat_changes`` ends a verb once its change of seats is in force.
+
+Transactions that depend on the ledger's state:
+
+- ``moves`` gives their amounts to the transfers that take customers to a new custodian.
+- ``purchases`` chooses the account that pays, and ``stock_counts`` completes a vault's report.
+- ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms.
+- ``day_end`` holds the repayments of credit until the payments of the day have ended, and
+  ``arrears`` keeps banks from pledging the securities that they still owe.
 """

@@ -1,10 +1,14 @@
-"""Holds the vote of an ``admit`` until its candidate is current, and orders other verbs around it.
+"""Makes the vote on a new validator wait until its node has caught up, and orders other verbs
+around it.
 
-``candidates`` tells how far a node is. This module decides what that means for the verbs.
+``admit`` and ``expel`` are *verbs*, actions of a scenario that give and take a *seat* in the
+validator set. The last step of an ``admit`` is its *vote*, the transaction that grants the seat.
+``candidates`` tells whether the new node is *current* (caught up) or *late* (still behind after
+``clients.patience``). This module decides what that means for the verbs.
 
-An ``expel`` that becomes due before the vote *withdraws* the admission. That ends when its node is
-current, without a vote. If the node is late, it fails, as it would have without the expulsion. A
-withdrawn node gets no seat, but a new name is still registered, and both verbs succeed. An
+An ``expel`` that becomes due before the vote *withdraws* the admission. The admission then ends
+without a vote once its node is current. The node gets no seat, but a new party is still registered,
+and both verbs succeed. If the node is late, the admission fails, as it would have anyway. An
 ``expel`` without ``at``, or with ``wait = true``, follows the admission instead.
 """
 
@@ -55,12 +59,13 @@ class Admissions:
                 self._holds.review(now_us, [last])  # Its node may be current already.
 
     def imminent_votes(self, now_us: int) -> dict[NodeId, DispatchStep]:
-        """By candidate: the ordered vote, unless the node is late or the proposer is absent."""
+        """Candidate -> its pending vote in the plan's order, unless it is late or the proposer
+        absent."""
         votes = self._candidates.not_late(now_us).items()
         return {node: vote for node, vote in votes if not self._senders[vote.client].is_absent}
 
     def votes_before(self, now_us: int, run: VerbRun) -> Iterator[DispatchStep]:
-        """Yield the votes on candidates that ``run`` must not pass, as the market does."""
+        """Yield the pending votes that ``run`` must wait for, although other steps pass them."""
         step = run.steps[0]
         for node, vote in self.imminent_votes(now_us).items():
             is_related = node in run.verb.parties or run.verb.spec.revoke  # which counts the seats

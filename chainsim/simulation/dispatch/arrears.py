@@ -1,9 +1,9 @@
-"""Makes intraday credit leave free the securities that a bank still owes, and no others.
+"""Keeps a bank from pledging, for intraday credit, the securities that it still has to deliver.
 
-The plan leaves each day's own deliveries free. Only the run shows which earlier ones are still
-open, such as a matched trade that the buyer hasn't funded, or one whose buyer is absent. And
-only the run shows which of the day's own have ended before a draw is sent, such as a matched trade
-that settled when the day opened.
+A planned draw of credit leaves free what the bank is to deliver that day. But only the run shows
+which earlier deliveries are still open (*arrears*), such as a trade that the buyer hasn't funded,
+and which of the day's own have already ended. So the dispatcher has ``Arrears.operation`` rewrite
+each draw and repayment just before it is sent. A *step* is a planned transaction.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class _Delivery(NamedTuple):
 
 
 class Arrears:
-    """The deliveries that are due and open, and the steps of credit that must spare them."""
+    """Follows the open deliveries, and adapts draws and repayments of credit to them."""
 
     def __init__(self, genesis: Genesis) -> None:
         self._currencies: Final = genesis.currencies
@@ -59,7 +59,8 @@ class Arrears:
         self._today = self._yesterday = datetime.date.min
         self._proposals: Final[dict[str, tx.DvpPropose]] = {}
         self._open: Final[dict[DispatchStep | str, _Delivery]] = {}
-        """By the step that takes the securities, or by the id of a matched trade."""
+        """The open deliveries, keyed by the step that takes the securities or by a matched trade's
+        id."""
         self._ended: Final[dict[Holding, Counter[datetime.date]]] = defaultdict(Counter)
         """The face value that was delivered or called off, by the day on which it was due."""
         self._draw_days: Final[dict[DispatchStep, datetime.date]] = {}
@@ -69,6 +70,7 @@ class Arrears:
         """For each draw and repayment: the last day whose deliveries its plan takes as made."""
 
     def on_due(self, step: DispatchStep) -> None:
+        """Note a step that has become due, if it affects deliveries, credit or the calendar."""
         plan = step.plan
         if plan.expect_code not in ("", OK):
             return

@@ -1,6 +1,11 @@
-"""Follows each attempt to its result, and finishes the step or keeps it for another attempt.
+"""Follows each sent step (planned transaction) to its result, and finishes it or keeps it to send
+again.
 
 A result arrives twice: in a block, which shows what money has moved, and in the client's answer.
+
+A refusal may be due only to a fault that has delayed an earlier step. The refused step is then
+*held* for another attempt, or *parked* until that earlier step, its *remedy*, has succeeded (see
+``resending``). A step is *displaced* if later steps overtook it and spent its funds.
 """
 
 from __future__ import annotations
@@ -62,7 +67,8 @@ class Attempts:
         self.unfunded: Final[set[DispatchStep]] = set()
         """The held steps that were refused for lack of funds, and don't have them yet."""
         self.doubts_receipts = False
-        """If so, a bid counts only once a block shows it."""
+        """Whether clients may get false results, so that a bid counts only once a block shows
+        it."""
 
     def begin(self, now_us: int, step: DispatchStep) -> None:
         """Mark a step as sent, with the operation that fits the ledger now."""
@@ -78,6 +84,7 @@ class Attempts:
         self._unexecuted[digest] = step
 
     def _operation(self, step: DispatchStep) -> bytes:
+        """A step's encoded transaction, adapted to the present state of the ledger."""
         if step.plan.is_move:
             return self._moves.operation(step)
         if step in self._counts:
@@ -107,7 +114,7 @@ class Attempts:
             self._release_credited(now_us)
 
     def on_netted(self, now_us: int, netted: Netted) -> None:
-        """Follow plain payments, which a screened run settles without a block."""
+        """Follow the payments of a screened run, a fast estimate that makes no blocks."""
         for digest, code in netted.codes.items():
             if step := self._unexecuted.pop(digest, None):
                 self._on_executed(now_us, step, code)
@@ -136,8 +143,11 @@ class Attempts:
             self._release_displaced(now_us, account)
 
     def is_early(self, step: DispatchStep, code: str) -> bool:
-        """Whether a real client reports a deferred step's success before the block is seen. Refused
-        steps depend on that block, so the result is taken from it."""
+        """Whether a client reports a deferred step's success before its block has been seen.
+
+        Only real processes do that. Refused steps need the block, so the result is taken from
+        there.
+        """
         return code == OK and step.executed_us < step.sent_us and self._resending.was_deferred(step)
 
     def on_result(self, now_us: int, answered: DispatchStep, code: str) -> None:

@@ -1,7 +1,9 @@
 """Decides what the close and the allotment of an auction contain, from the bids on the ledger.
 
-``accept`` and ``cut_off`` are limits, and the close sells as much as both allow. A script's close
-with ``wait = false``, or one that expects a refusal, is sent as written.
+A fault can keep planned bids out of the *book*, the bids that the ledger has. So the dispatcher
+fits each close to the book before sending it. The scenario's ``accept`` (an amount) and ``cut_off``
+(a price or yield) are limits, and the close sells as much as both allow. A scripted close with
+``wait = false``, or one that expects a refusal, is sent as written.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
 
 
 class Auctions:
-    """The planned bids of each auction, beside its book on the ledger."""
+    """Compares the planned bids of each auction with its book on the ledger."""
 
     def __init__(self, genesis: Genesis, answer_us: int) -> None:
         self.books: Final = Books(genesis)
@@ -38,7 +40,8 @@ class Auctions:
                 self._steps[body.auction].append((step, body))
 
     def operation(self, step: DispatchStep) -> bytes:
-        """A step's transaction. That of a close or an allotment follows from the ledger."""
+        """A step's encoded transaction: as planned, or fitted to the book if it closes or
+        allots."""
         plan = step.plan
         stated = step.intended_body() if plan.type in _DECISIONS else None
         if not isinstance(stated, Decision) or (book := self.books.get(stated.auction)) is None:
@@ -57,6 +60,7 @@ class Auctions:
                 planned.close = body
             elif isinstance(body, tx.AuctionBid):
                 name, wait_us = (step.plan.party, body.reference), step.ended_us - step.plan.at_us
+                # The client has a result, although no block has shown the bid.
                 is_swallowed = bool(step.code) and not step.executed_us
                 if step.state != "done" or is_swallowed or wait_us > self._answer_us:
                     delayed.add(name)

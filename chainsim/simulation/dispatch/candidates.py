@@ -1,9 +1,10 @@
-"""The first stage of ``admit``: the node follows the chain without a vote, until it is current.
+"""Watches a future validator catch up, which is the first stage of a scenario's ``admit`` action.
 
-A seat raises the quorum as soon as it is in force, so it is voted only for a node that can use it.
-etcd calls such a node a learner. A candidate is *current* when it has a block that was made after
-it got access, and lacks none that is older than the time in which the network answers a request.
-That shows that it is up, connected, and keeps up.
+A new seat in the validator set raises the quorum at once, so it is voted only for a node that can
+use it. Until then the node is a *candidate* (in etcd, a learner): it has *access* to the blocks,
+but no vote. A candidate is *current* when it has a block that was made after it got access, and
+lacks none that is older than the time in which the network answers a request. That shows that it is
+up, connected, and keeps up.
 """
 
 from __future__ import annotations
@@ -26,8 +27,8 @@ class Candidacy:
 
     def __init__(self, vote: DispatchStep, node: NodeId) -> None:
         self.wait: Final = DispatchStep(vote.client, vote.plan, vote.index)
-        """Stands for the wait; it is never sent."""
-        self.wait.absent = node  # The ledger has not changed yet, so the market goes on.
+        """A placeholder step that other steps can wait for; it is never sent."""
+        self.wait.absent = node  # Marked as deferred, so that the market goes on meanwhile.
         self.since_us: int | None = None
         """When the first new block was made. An outage before that costs the node no time."""
         self.missing: Final[deque[tuple[Sequence, int]]] = deque()
@@ -52,7 +53,7 @@ class Candidates:
         """The nodes that got no seat, and have been neither expelled nor proposed again since."""
 
     def update(self, now_us: int, run: VerbRun) -> None:
-        """Set the ``candidacy`` of an ``admit`` whose vote is next. The first call gives the node
+        """Set ``run.candidacy`` for an ``admit`` whose vote is next. The first call gives the node
         access."""
         node, vote = run.verb.spec.subject, run.steps[-1]
         if run.verb.spec.at_once or not self._permissions.needs_candidacy(node, vote.plan.party):
@@ -80,7 +81,7 @@ class Candidates:
         return [run for run in self._candidacies if run.candidacy and run.verb.spec.admit == node]
 
     def not_late(self, now_us: int) -> dict[NodeId, DispatchStep]:
-        """The ordered votes that wait for their node, unless that has taken too long, by node."""
+        """Node -> the vote in the plan's order that waits for it, unless it has waited too long."""
         votes = {}
         for run, candidacy in self._candidacies.items():
             is_late = candidacy.has_lasted(now_us, self._settings.patience_us)
@@ -89,7 +90,7 @@ class Candidates:
         return votes
 
     def end(self, now_us: int, run: VerbRun) -> None:
-        """Withdraw the access of a verb that has its outcome. A member needs none."""
+        """Withdraw a candidate's access once its ``admit`` has ended. A validator needs none."""
         node, run.candidacy = run.verb.spec.subject, None
         if self._candidacies.pop(run, None) and not self._has_access(node):
             self._effects.append(AccessChanged(now_us, node, granted=False))

@@ -1,8 +1,9 @@
-"""Finds the clients that wait only because more than f validators keep their requests out.
+"""Finds the clients that wait only because Byzantine nodes censor their requests.
 
-In a quiet market, no other result shows that the network serves, so such a wait would pass for an
-outage, and hold up all later steps. Fewer censors only cost a change of leader. An entry node
-that one request has of its own can keep it out just as well.
+The dispatcher goes on without a waiting client only if the network serves others. In a quiet market
+no other result shows that, so a censored request would pass for an outage, and hold up all later
+steps (planned transactions). Censorship takes more than f validators; fewer only cost a change of
+leader. A request that is sent through one particular entry node can also be kept out by that node.
 """
 
 from __future__ import annotations
@@ -46,15 +47,15 @@ class Censored:
         self._open: Final[dict[NodeId, dict[int, Submission]]] = defaultdict(dict)
         self._censors: dict[int, ByzantineFault] = {}
         self._is_selective: Final[dict[int, bool]] = {}
-        """For each Byzantine fault so far, whether it keeps some business out, but not all."""
+        """Fault index -> whether that Byzantine fault censors some transactions, but not all."""
         self._victims: Final[dict[int, str]] = {}
-        """The party that each fault without a filter has picked."""
+        """Fault index -> the party that it censors, for faults that choose their own victim."""
         self._holds_up: Final[dict[NodeId, bool]] = {}
-        """For each censored client, whether its absence would let other steps go on."""
+        """For each censored client, whether going on without it would release other steps."""
 
     @property
     def clients(self) -> frozenset[NodeId]:
-        """The censored clients; empty while no absence of theirs would help the others."""
+        """The censored clients; empty unless one of them holds up other steps."""
         return frozenset(self._holds_up if any(self._holds_up.values()) else ())
 
     @property
@@ -62,6 +63,7 @@ class Censored:
         return bool(self._is_selective)
 
     def on_conditions(self) -> None:
+        """Update the censors and their victims after the state of the network has changed."""
         self._censors.clear()
         for index in self._voting.hit:
             if not isinstance(fault := self._fault(index), ByzantineFault):
@@ -103,11 +105,12 @@ class Censored:
         return bool(self._censors or self._has_addressed) and self._review(client)
 
     def _review(self, client: NodeId) -> bool:
+        """Decide again whether a client is censored; return whether its entry changed."""
         before = self._holds_up.pop(client, None)
         steps = self._open[client].values()
         if steps and all(self._is_kept_out(client, step) for step in steps):
             self._holds_up[client] = any(
-                it.ordering != "none" and not opens_day(it) for it in steps
+                step.ordering != "none" and not opens_day(step) for step in steps
             )
         return before != self._holds_up.get(client)
 

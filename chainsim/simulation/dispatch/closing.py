@@ -1,4 +1,6 @@
-"""Decides when the central bank closes a sale: an auction, or an offer, whose bids are orders.
+"""Decides when the central bank closes a sale: an auction, or a fixed-price offer.
+
+An offer's orders count as bids here, and a *dealer* is any client that bids.
 
 The central bank reads the bids from the ledger, so it can't tell a bid that is censored from one
 that was never sent. It can only test the network. If bids are outstanding at the close, it sends a
@@ -40,9 +42,10 @@ def _bids_before(close: DispatchStep, senders: Mapping[NodeId, Sender]) -> list[
     """The unfinished bids of a sale that are planned before its close, in the plan's order."""
     if (sale := _sale(close)) is None:
         return []
-    bids = (it for sender in senders.values() for it in sender.steps if it.plan.type in _BIDS)
-    found = (it for it in bids if it.plan.at_us < close.plan.at_us and _sale(it) == sale)
-    return sorted(found, key=lambda it: it.index)
+    steps = (step for sender in senders.values() for step in sender.steps)
+    bids = (step for step in steps if step.plan.type in _BIDS)
+    earlier = (bid for bid in bids if bid.plan.at_us < close.plan.at_us and _sale(bid) == sale)
+    return sorted(earlier, key=lambda bid: bid.index)
 
 
 class Closing:
@@ -53,7 +56,7 @@ class Closing:
         for bid in _bids_before(close, senders):
             self._bids[bid.client].append(bid)
         self._active = dict.fromkeys(self._bids)
-        """The dealers that may be waiting. It saves a pass over a whole crowd at each event."""
+        """The dealers that may be waiting. It saves a scan of all dealers at each event."""
         self._senders: Final = senders
         self.probe: Probe | None = None
         """The probe that awaits its result."""
@@ -61,10 +64,11 @@ class Closing:
         self.review_us = 0
         """When a close that waits for full blocks is examined again."""
         self._is_probed = False
-        """Whether a probe has its result at this moment, so that the book is up to date."""
+        """Whether a probe has just been answered, so that the ledger's bids are up to date."""
 
     def next_move(self, now_us: int, *, is_free: bool) -> Literal["close", "probe", "wait"]:
-        """What the central bank does now; ``is_free`` says that no step holds up the close."""
+        """Decide the central bank's next action. ``is_free``: no earlier step holds up the
+        close."""
         is_probed, self._is_probed = self._is_probed, False
         if is_free and (is_probed or not self._has_outstanding()):
             return "close"
@@ -78,12 +82,18 @@ class Closing:
             self._active[client] = None
 
     def on_served(self, now_us: int, link_us: int) -> list[NodeId]:
-        """Note that the probe was served in time; return the dealers that it has overtaken by more
-        than their way to the validators can explain. ``link_us`` is the slowest link's delay."""
+        """Note that the probe was served in time, and return the dealers that count as absent.
+
+        These have waited since before the probe, for longer than their distance can explain.
+        ``link_us`` is the slowest link's delay.
+        """
         assert self.probe is not None
         sent_us, self.probe, self._is_probed = self.probe.sent_us, None, True
+        # Allow a dealer the probe's own duration, and a round trip on the slowest link.
         overdue_us = sent_us - (now_us - sent_us) - 2 * link_us
-        return [it for it in self._waiting() if self._senders[it].served_us < overdue_us]
+        return [
+            dealer for dealer in self._waiting() if self._senders[dealer].served_us < overdue_us
+        ]
 
     def extend(self, until_us: int) -> None:
         """Note that the probe proved nothing, and send no other before ``until_us``. After a second
@@ -97,15 +107,20 @@ class Closing:
 
     def has_queued(self, impaired: Collection[NodeId]) -> bool:
         """Whether a dealer that is not ``impaired`` has a bid on its way."""
-        bids = (bid for it in reversed(self._bids) if it not in impaired for bid in self._bids[it])
+        bids = (
+            bid
+            for dealer in reversed(self._bids)
+            if dealer not in impaired
+            for bid in self._bids[dealer]
+        )
         return any(bid.state in ("held", "sent") for bid in bids)
 
     def _waiting(self) -> list[NodeId]:
         """The dealers whose bids hold up the close, and that wait for the result of a step."""
         self._active = {
-            it: None
-            for it in self._active
-            if any(bid.state != "done" and not bid.absent for bid in self._bids[it])
-            and any(step.state == "sent" for step in self._senders[it].steps)
+            dealer: None
+            for dealer in self._active
+            if any(bid.state != "done" and not bid.absent for bid in self._bids[dealer])
+            and any(step.state == "sent" for step in self._senders[dealer].steps)
         }
         return list(self._active)

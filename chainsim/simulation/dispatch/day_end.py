@@ -1,4 +1,9 @@
-"""Holds the repayments of intraday credit until the day's payments have ended."""
+"""Holds the repayments of intraday credit until the day's payments have ended.
+
+The dispatcher normally goes on without *stragglers*: earlier steps (planned transactions) whose
+client is unresponsive, or that are outside the plan's order. A repayment can't. It would take away
+the cash for late payments, and leave a debt that a late payment is about to cover.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +14,7 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 
 
 class DayEnd:
-    """The steps that wait for stragglers: earlier steps that are deferred, or have no order.
-
-    Other steps go on without stragglers. A repayment can't, because it would take away the cash for
-    late business, and leave the debt that a late payment is about to cover.
-    """
+    """The repayments that wait for stragglers, at most until the day's cut-off."""
 
     def __init__(self) -> None:
         self.unordered: Final[OrderedDict[DispatchStep, None]] = OrderedDict()

@@ -1,4 +1,23 @@
-"""Sends the planned transactions (steps) in dependency order; see the package's docstring."""
+"""Decides when each planned transaction (*step*) is handed to its client.
+
+If every step were sent at its planned time, an outage would let a payment overtake the one that
+funds it, and the ledger would refuse it for a reason that real banks would avoid. So a step that is
+due is *held* until the earlier steps that it depends on have results:
+
+    planned --due--> held --examined--> sent --result--> done (or held again, or parked)
+
+Waiting for ever would be just as wrong: one crashed bank would stop the market. A client that gets
+no result while the network serves others is *absent*. Its steps are *deferred*, which lets later
+steps go on without them. A step that is refused for lack of a deferred one is *parked* until that
+one succeeds.
+
+A step's ``place`` says what it waits for; an *unordered* step has none. A *verb* is a scenario's
+action of several steps, such as a sale. A *move* is the verb that takes investors to a new
+custodian. A *close* ends an auction, and a *probe* is an empty transaction that tests the network.
+
+The dispatcher does no I/O: ``handle`` takes an event and returns effects, so that simulated and
+real runs share it. README.md has the rules.
+"""
 
 from __future__ import annotations
 
@@ -71,6 +90,7 @@ class Dispatcher:
         )
         self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
         self._tickets: Final[Counter[NodeId]] = Counter()
+        """The number of submissions that each client has been handed, which numbers the next."""
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._day_end: Final = DayEnd()
@@ -145,7 +165,7 @@ class Dispatcher:
                 self._verbs.review_seats(now_us)
         elif isinstance(event, (Appended, Netted)):
             self._on_block(now_us, event)
-        elif not self._senders:
+        elif not self._senders:  # The event is ``Conditions``, which only ordered steps need.
             return []
         else:
             self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
@@ -153,6 +173,7 @@ class Dispatcher:
             self._verbs.purchases.offline = event.offline if event.can_serve else ()
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
+        # Any event may have ended a wait. Nothing else would look at these steps again.
         if self._attempts.unfunded:
             self._attempts.decide_unfunded(now_us, self._queues)
         if self._day_end.waiting:
@@ -170,7 +191,7 @@ class Dispatcher:
         return not (is_absent or self._queues.first()) and self._patience.is_served(now_us, client)
 
     def set_balances(self, free: Mapping[Holding, int]) -> None:
-        """Take over the free balances that plain payments have changed outside any block."""
+        """Adopt the free balances of a run that settles its payments without making blocks."""
         self._funds.set_balances(free)
 
     def _on_block(self, now_us: int, event: Appended | Netted) -> None:
@@ -179,6 +200,7 @@ class Dispatcher:
         if isinstance(event, Netted):
             self._attempts.on_netted(now_us, event)
             return
+        # Balances come first, because ``attempts`` reads them to decide on refused steps.
         self._funds.on_block(event.block)
         self._moves.on_block(event.block)
         self._counts.on_block(event.block)
@@ -190,11 +212,14 @@ class Dispatcher:
             self._verbs.review_seats(now_us)
 
     def _set_alarms(self, now_us: int) -> None:
+        """Ask for the events without which the held steps could wait for ever."""
+        # An event sends at most one step, so each further step needs an event of its own.
         if self._waiting.unexamined and not self._will_examine:
             self._will_examine = True
             self._effects.append(Alarm(now_us, "examine"))
         if not self._will_look and (first := self._patience.first(now_us)):
             _, left_us = first
+            # Patience doesn't run out during an outage, so an alarm would only repeat in vain.
             if left_us <= 0 or self._patience.is_running:
                 self._will_look = True
                 self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
@@ -219,12 +244,13 @@ class Dispatcher:
             self._send(now_us, Probe(now_us, alarm.step))
         elif alarm.timer == "catch-up":
             self._verbs.review_seats(now_us)
-        elif alarm.step is not None:
+        elif alarm.step is not None:  # "reply": a block shows a success whose reply never came
             self._attempts.on_result(now_us, alarm.step, OK)
 
     # Sending
 
     def _on_due(self, now_us: int, step: DispatchStep) -> None:
+        """Send a step whose planned time has come, or hold it if it must wait."""
         if self._arrears:
             self._arrears.on_due(step)
         self._counts.on_due(step)
@@ -241,6 +267,7 @@ class Dispatcher:
             return
         if ALL_ORDERS in step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
             self._waiting.is_disturbed = True  # A step that needs the seized money may overtake it.
+        # Join the queues even if the step can go at once: later steps must wait for its result.
         self._queues.enter(step)
         self._funds.on_due(step)
         self._senders[step.client].steps[step] = None
@@ -285,13 +312,17 @@ class Dispatcher:
                 self._waiting.unexamined.extend(sender.next_of_backlog())
 
     def _examine(self, now_us: int, step: DispatchStep, sender: Sender) -> DispatchStep | None:
-        """Queue a held step behind whatever blocks it, or drop it. If it may be sent now, return
-        it, or the probe that must precede it."""
+        """Return what to send for a held step: itself, the probe that must precede it, or None.
+
+        Each ``wait`` call that blocks the step also arranges for it to be examined again. A step
+        that waits for a deferred one is deferred too, or the market would queue up behind it, and
+        so wait for the absent client after all.
+        """
         absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
         if absent in self._patience.censored and opens_day(step.plan):
-            absent = (
-                ""  # The market can't go on without this step, and the censors may let it pass.
-            )
+            # The market can't go on without this step, and the censors may let it pass.
+            absent = ""
+        # A move's forced transfer must not race with a freeze, or it could take frozen holdings.
         if rival := self._moves.wait_for_rival(step):
             self._waiting.defer(now_us, step, rival.absent or absent)
             return None
@@ -304,27 +335,36 @@ class Dispatcher:
                 self._finish_unsent(now_us, step)
                 return None
         elif code := step.refusal_of_proposal():
+            # The trade's proposal was refused for good, so this step could only be refused too.
             self._effects.append(records.Dropped(now_us, step.client, step.index, code))
             self._finish_unsent(now_us, step)
             return None
+        # The steps of one trade never overtake each other: nobody can accept before the proposal.
         earlier = self._moves.wait_for_move(step) or step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None
+        # ``is_free`` says that no earlier step in the queues holds this one up. A blocked step goes
+        # on to the end all the same, because a blocked close may need a probe.
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
+        # Validators ignore an unregistered signer, which would look like a stall of the network.
         if is_free and (newcomer := self._newcomers.wait(step)):
             self._waiting.defer(now_us, step, newcomer)
             return None
+        # Some steps get only one attempt, so they must not be sent before their money has come.
         if is_free and (provider := self._verbs.waits.wait_for_provider(step)):
             self._waiting.defer(now_us, step, provider.absent)
             return None
+        # A purchase fixes its cash account when it is sent, so it waits to see which one can pay.
         if is_free and (provider := self._verbs.purchases.wait(now_us, step)):
             self._waiting.defer(now_us, step, provider.absent)
             return None
+        # This step was refused for lack of funds. Without new funds, it would be refused again.
         if step in self._attempts.unfunded:
             if not (is_free and self._attempts.is_funded(step)):
                 return None
             self._attempts.unfunded.remove(step)
+        # Repaying the day's credit too early would take away the cash that late payments need.
         if is_free and self._day_end.must_wait(now_us, step):
             if not self._day_end.waiting:
                 self._effects.append(Alarm(step.plan.cut_off_us, "cut-off"))
@@ -332,6 +372,7 @@ class Dispatcher:
             return None
         if is_free and self._wait_for_return(now_us, step):
             return None
+        # Closing a sale at once would shut out the bids that a fault has delayed.
         if closing := self._waiting.closings.get(step):
             if self._wait_for_full_blocks(now_us, closing):
                 return None
@@ -340,6 +381,7 @@ class Dispatcher:
                 closing.probe = Probe(now_us, step)
                 return closing.probe
             is_free = move == "close"
+        # A client whose queue is full would reject the step, so the step waits here instead.
         return step if is_free and not sender.wait_for_room(step) else None
 
     def _finish_unsent(self, now_us: int, step: DispatchStep) -> None:
@@ -354,12 +396,9 @@ class Dispatcher:
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
     def _wait_for_return(self, now_us: int, step: DispatchStep) -> bool:
-        """Withhold a step that must not overtake deferred steps yet; return whether it waits.
-
-        A client that is offline would send it on its return, in a race with those that return too;
-        and one that has just come back gives them time. A step waits for only one such period,
-        however often its client returns.
-        """
+        """A client that is offline would send the step on its return, in a race with other clients
+        that return too. A client that has just come back gives the others time to do so. A step
+        waits for only one such period, however often its client returns."""
         client, patience = step.client, self._patience
         is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
         if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
@@ -387,6 +426,7 @@ class Dispatcher:
         return True
 
     def _send(self, now_us: int, step: DispatchStep) -> None:
+        """Hand a step to its client, and start timing the wait for its result."""
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
@@ -396,6 +436,7 @@ class Dispatcher:
             sender.offered(ticket, step)
             for closing in self._waiting.closings.values():
                 closing.on_activity(client)
+            # The wait is timed so that a client that never gets a result is found to be absent.
             if not sender.is_absent:
                 self._patience.expect(now_us, client)
         planned_us = plan.at_us if plan.at_us < now_us else UNSET
@@ -415,12 +456,14 @@ class Dispatcher:
         if (sender := self._senders.get(client)) is None:
             return
         if isinstance(answer, Submitted):
+            # A block names a request by its digest, which is known only once it is signed.
             if step := sender.on_signed(answer.number):
                 self._attempts.on_signed(answer.digest, step)
         else:
             self._note_if_overdue(now_us, client)
             step = sender.on_result(answer)
             code = answer.code if isinstance(answer, records.Final) else ""
+            # Any result shows that the client is alive, so the time for its other steps restarts.
             self._patience.forget(client)
             if sender.is_waiting:
                 self._patience.expect(now_us, client)
@@ -438,8 +481,9 @@ class Dispatcher:
             self._waiting.unexamined.extend(sender.next_of_backlog())
 
     def _on_probed(self, now_us: int, probe: DispatchStep, code: str) -> None:
-        """If the network serves, go on without the dealers that it has passed over. If not, extend
-        the sale by the time in which clients send their requests again."""
+        """Act on the result of a probe. If the network serves, close the sale without the dealers
+        that still wait. If not, extend it by the time in which clients send their requests
+        again."""
         closings = self._waiting.closings.values()
         closing = next((closing for closing in closings if closing.probe is probe), None)
         if closing is None:  # all bids arrived first
@@ -463,7 +507,8 @@ class Dispatcher:
             self._set_absent(now_us, first[0], is_absent=True)
 
     def _note_if_overdue(self, now_us: int, client: NodeId) -> None:
-        """Record an absence that ends unnoticed, since no step was held."""
+        """Record an absence that is ending, and that no alarm has noticed because no step was
+        held."""
         if self._patience.is_overdue(now_us, client):
             steps = self._senders[client].steps
             self._effects.extend(Awaited(now_us, client, step.index) for step in steps)
@@ -482,6 +527,7 @@ class Dispatcher:
         self._review_withheld()
 
     def _set_absent(self, now_us: int, client: NodeId, *, is_absent: bool) -> None:
+        """Defer all steps of an absent client, or make others wait for them again on its return."""
         sender = self._senders[client]
         sender.is_absent = is_absent
         if is_absent:

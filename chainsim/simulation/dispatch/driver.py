@@ -1,4 +1,10 @@
-"""Connects the dispatcher to a simulated, real or screened run, and performs its effects."""
+"""Connects the dispatcher, which decides when planned transactions (steps) are sent, to a run.
+
+The dispatcher is a pure state machine. ``drive`` hands it an event, and passes its effects to the
+run's ``Outlet``. ``DispatchDriver`` is the outlet of a ``World``; it also turns trace records into
+the dispatcher's events. A *verb* is a scenario's action of several steps, and a *candidate* is a
+node that follows the chain until it becomes a validator.
+"""
 
 from __future__ import annotations
 
@@ -112,9 +118,12 @@ class DispatchDriver:
         block_limit: Callable[[Batch], str],
         on_withheld: Callable[[int, NodeId], None],
     ) -> None:
-        """For a plan with ordered steps, also tell the dispatcher what ``recorder`` shows of the
-        network. Call it before the run. ``block_limit`` names the limit that a
-        full block has reached, and ``on_withheld`` learns when an offline client holds a step."""
+        """Also tell the dispatcher the state of the network, which it needs if steps wait for
+        others.
+
+        Call this before the run. ``block_limit`` names the limit that a full block has reached.
+        ``on_withheld`` is called when a step stays unsent because its client is offline.
+        """
         self._block_limit, self._on_withheld = block_limit, on_withheld
         self._availability = availability
         self._censored = censored

@@ -1,10 +1,10 @@
 """Tells whether a payer can pay from its balance on the ledger, without money that is under way.
 
-If each payment waited for the one before it, the order would limit a healthy network's load. So a
-step of a bulk workload, such as a ``log``, doesn't wait for recent steps on its accounts: those
-planned less than ``block_interval`` plus ``request_timeout`` earlier. A transfer or an acceptance
-takes this shortcut only if it is *covered*. Otherwise it may need money that is under way, and
-waits.
+The dispatcher orders the steps (planned transactions) on each account. But if each payment waited
+for the one before it, that would limit a healthy network's load. So a step of a bulk workload, such
+as a replayed log of payments, doesn't wait for recent steps on its accounts: those planned less
+than ``block_interval`` plus ``request_timeout`` earlier. A transfer or a trade's acceptance takes
+this shortcut only if it is *covered*. Otherwise it may need money that is under way, and waits.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Funds:
     def __init__(self, opening: Iterable[OpeningBalance]) -> None:
         self._free: Final[Counter[Holding]] = Counter()
         self.bound: Final[Counter[tuple[str, str, str]]] = Counter()
-        """By account, asset and partition: the amounts that are not free."""
+        """(account, asset, partition) -> an amount that is not free, such as a frozen one."""
         self._due: Final[Counter[Holding]] = Counter()
         """The total debits of all steps that have become due."""
         self._ended: Final[Counter[Holding]] = Counter()

@@ -1,15 +1,21 @@
-"""Finds the governance that a verb waits for, even with ``wait = false``.
+"""Finds the earlier changes of parties, licences and validators (*governance*) that a verb waits
+for.
+
+A *verb* is a scenario's action, such as ``pay`` or ``admit``, and its transactions are *steps*.
+These rules hold even for a verb with ``wait = false``, which is outside the plan's order:
 
 - Every verb follows the onboarding and the licensing of the parties that it needs.
-- Every verb but a freeze follows the moves of its parties. The plan orders two ordered ones.
+- Every verb but a freeze follows its parties' *moves* to another custodian. If both verbs are in
+  the plan's order, that order sees to it.
 - The changes of one licence keep their order.
-- A ``revoke`` follows its firm's admission if either is strict, until the new node is absent.
+- A ``revoke`` follows its firm's admission as a validator if either has ``wait = true``, until the
+  new node counts as unresponsive.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
-  But an expulsion that leaves enough validators passes an admission that an authority or a late
-  candidate holds up.
+  But an expulsion that leaves enough validators passes an admission that is held up by an authority
+  or by a node that is slow to catch up.
 
-Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced. A
-verb that names a candidate waits for it for up to ``clients.patience``.
+Nothing else waits, so an unresponsive licensor delays no expulsion, and a suspension comes
+unannounced. A verb that names a future validator waits for it for up to ``clients.patience``.
 """
 
 from __future__ import annotations
@@ -46,7 +52,9 @@ class GovernanceOrder:
         if spec.admit or spec.expel:
             if self._of_seats and _replaces(verb, self._of_seats[-1].verb):
                 self._of_seats.pop()
-            run.prerequisites += (it for it in self._of_seats if _may_wait_for(verb, it.verb))
+            run.prerequisites += (
+                other for other in self._of_seats if _may_wait_for(verb, other.verb)
+            )
             self._of_seats.append(run)
         if run.verb.is_governance:
             self._by_subject[verb.parties[0]].append(run)
@@ -88,6 +96,7 @@ class GovernanceOrder:
 
 
 def _is_held_up(run: VerbRun) -> bool:
+    """Whether an ``admit`` waits for its party's registration or licence, or for a late node."""
     if not run.verb.spec.admit:
         return False
     if run.candidacy:
@@ -114,8 +123,12 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
 
 
 def _may_wait_for(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
-    """A verb with ``wait = false`` is never deferred, so the whole market would wait behind an
-    ordered verb that followed it. Only a newcomer's verb can't do without."""
+    """Whether ``verb`` is allowed to wait for ``earlier``.
+
+    Later steps never skip a verb with ``wait = false``, so the whole market would wait behind an
+    ordered verb that followed one. Only a verb that needs the new party of ``earlier`` has no
+    choice.
+    """
     return verb.wait is False or earlier.wait is not False or earlier.spec.subject in verb.newcomers
 
 

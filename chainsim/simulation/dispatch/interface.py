@@ -1,4 +1,8 @@
-"""The events and effects of the dispatcher. Trace records serve as both."""
+"""The events that the dispatcher receives, and the effects that it returns.
+
+The dispatcher decides when each *step* (planned transaction) is handed to its client. A *verb* is a
+scenario's action of several steps. Some events and effects are trace records.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +22,20 @@ Timer = Literal[
     "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline",
     "catch-up", "probe", "grace",
 ]  # fmt: skip
-"""``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
-reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
-wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
-``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs.
-``catch-up`` looks for new nodes that have not caught up, and ``probe`` has a step's client ask
-for a block. ``grace`` ends the wait of a purchase for its price."""
+"""The purpose of an alarm:
+
+- ``examine``: send the next step that no longer has to wait.
+- ``patience``: look for unresponsive clients.
+- ``extension``: review the auctions and offers whose close is held back.
+- ``resume``: review the steps that wait for other clients to come back.
+- ``reply``: stop waiting for the reply to a step whose success a block shows.
+- ``cut-off``: end the day's wait for late payments.
+- ``verb``: review a verb's step that is outside the plan's order.
+- ``deadline``: end the waits of overdue verbs.
+- ``catch-up``: look for new nodes that have not caught up.
+- ``probe``: have a step's client send an empty transaction, to get a new block.
+- ``grace``: end a purchase's wait for the money to pay with.
+"""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):
@@ -40,7 +52,8 @@ class Conditions(msgspec.Struct, frozen=True):
     can_serve: bool
     """False in an outage of the whole service: no quorum works, or it can answer no client."""
     impaired: frozenset[NodeId] = frozenset()
-    """The clients that may wait for a reason of their own."""
+    """The clients whose own process or links a fault affects, so that their waits show no
+    outage."""
     offline: frozenset[NodeId] = frozenset()
     """The clients that can get no request to a quorum; all of them if there is none."""
     censored: frozenset[NodeId] = frozenset()
@@ -67,7 +80,7 @@ class EpochEntered(msgspec.Struct, frozen=True):
 
 
 class Followed(msgspec.Struct, frozen=True, gc=False):
-    """A node that has access as a candidate has the state of block ``height``."""
+    """A candidate, a node that is to become a validator, has reached block ``height``."""
 
     at_us: int
     node: NodeId
@@ -75,7 +88,7 @@ class Followed(msgspec.Struct, frozen=True, gc=False):
 
 
 class Netted(msgspec.Struct):
-    """Stands for a block of plain payments, which screening settles without receipts."""
+    """Takes the place of ``Appended`` in a screened run, which settles payments without blocks."""
 
     at_us: int
     codes: Mapping[Digest, str]
@@ -87,7 +100,8 @@ class Netted(msgspec.Struct):
 
 
 class Alarm(msgspec.Struct, frozen=True):
-    """As an effect, it asks to be handed back as an event at ``at_us``."""
+    """A timer: returned as an effect, and handed back to the dispatcher as an event at
+    ``at_us``."""
 
     at_us: int
     timer: Timer

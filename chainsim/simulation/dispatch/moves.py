@@ -1,16 +1,17 @@
-"""Gives each transfer of a ``move`` its amount: all that is free when the transfer is sent.
+"""Adapts the transactions of a ``move``, which takes customers' holdings to a new custodian.
 
-The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, and
-none is under way together with a freeze of its account. Nor does a customer of whom a freeze lets
-nothing move get a new account, which would be a way round the freeze. A FREEZE transaction
-with ``wait = false``, or from a test or the dashboard, doesn't wait for a transfer that is under
-way; if that then takes frozen holdings, a check fails.
+Each customer has a *lane*: the steps (planned transactions) that open its new account and empty its
+old ones. A lane runs on its own, and the market doesn't wait for it. Each transfer takes all that
+is free when it is sent, and is dropped if nothing is. What stays behind is a *leftover*.
 
-The plan's queues go on past a move that waits for an absent party. A step that needs the move's new
+The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, or
+while a freeze of its account is under way. If a freeze lets nothing of a customer move, the
+customer gets no new account, which would be a way round the freeze. A FREEZE with ``wait = false``,
+or from a test or the dashboard, doesn't wait for a transfer that is under way; if that transfer
+then takes frozen holdings, a check fails.
+
+Other steps go on past a move that waits for an unresponsive party. A step that needs the move's new
 account must not, since the ledger would refuse it.
-
-Each customer of a ``move`` has a *lane*, which runs as a verb of its own and holds up no round. A
-transfer of the lane is dropped if nothing is free.
 """
 
 from __future__ import annotations
@@ -40,11 +41,11 @@ class Moves:
         self._funds: Final = funds
         self._register: Final = register
         self._lanes: Final[dict[str, list[VerbRun]]] = {}
-        """By the account that they fill: the lanes that have begun and not ended."""
+        """New account -> the lanes into it that have begun and not ended."""
         self._freezes: Final[Counter[str]] = Counter()
-        """By account or party: the number of orders that freeze it as a whole."""
+        """Account or party -> the number of orders that freeze it as a whole."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
-        """By account: the freezes, and the forced transfers of moves, that have been sent."""
+        """Account -> the freezes, and the forced transfers of moves, that have been sent."""
         self._withheld: Final[set[str]] = set()
         """The accounts that a move has not opened because of a freeze."""
         self._paid: Final[set[tuple[str, int]]] = set()
@@ -52,7 +53,7 @@ class Moves:
         self._unbooked: set[tuple[str, str]] = set()
         """The holdings for which a move has sent a transfer that no block has debited yet."""
         self._substitutes: Final[dict[Lane, dict[tuple[str, str], str]]] = defaultdict(dict)
-        """By lane and planned holding: the older account that its transfer empties instead."""
+        """Lane -> planned (account, asset) -> the older account that is emptied instead."""
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
@@ -88,6 +89,7 @@ class Moves:
         )
 
     def _lacks(self, names: Iterable[str]) -> bool:
+        """Whether any of ``names`` is an account that a freeze has kept from being opened."""
         return not self._withheld.intersection(names) <= self._register.new_accounts
 
     def on_begun(self, lane: Lane, run: VerbRun) -> None:

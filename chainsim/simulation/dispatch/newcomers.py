@@ -1,6 +1,8 @@
-"""Keeps the steps that are signed by a party which the ledger has not registered yet.
+"""Holds back the steps (planned transactions) whose signer the ledger has not registered yet.
 
-Validators don't answer such a request, so sending it would look like a stall of the network.
+Validators don't answer such a request, so sending it would look like a stall of the network. The
+steps of *verbs*, a scenario's actions such as ``pay``, are not held here: a verb fails once no
+registration is under way.
 """
 
 from __future__ import annotations
@@ -12,8 +14,7 @@ from scenarios.verbs.register import Register
 
 
 class Newcomers:
-    """The steps outside verbs that wait for a registration. A verb fails instead, once no
-    registration is under way."""
+    """The steps that wait for the registration of a signer."""
 
     def __init__(self, register: Register) -> None:
         self._register: Final = register
@@ -32,7 +33,8 @@ class Newcomers:
 
     def released(self) -> list[DispatchStep]:
         """Remove and return the steps whose signer is registered by now."""
-        released = [step for step, it in self.awaited.items() if self._register.has_party(it)]
+        has_party = self._register.has_party
+        released = [step for step, party in self.awaited.items() if has_party(party)]
         for step in released:
             del self.awaited[step]
         return released

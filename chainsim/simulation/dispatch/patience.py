@@ -1,9 +1,11 @@
-"""Detects unresponsive (absent) clients: those that get no result while the network serves.
+"""Detects unresponsive (*absent*) clients, so that the dispatcher can go on without them.
 
 A client is absent when the network has served for ``clients.patience`` without giving it a result.
+That time is read from a stopwatch that stands still during outages.
+
 Parties that return together, or seconds apart, should act in the planned order. So a client that
-comes back is no longer absent, but it overtakes an absent party's step only when it has been back
-for ``clients.patience``.
+comes back is no longer absent, but its transactions overtake those of an absent party only when it
+has been back for ``clients.patience``.
 """
 
 from __future__ import annotations
@@ -41,6 +43,7 @@ class Patience:
         self._patience_us: Final = patience_us
         self._answer_us: Final = answer_us
         self.is_running = True
+        """Whether the network serves now, so that the stopwatch runs."""
         self._served_us = self._since_us = 0
         """The total time for which the network has served, and when that total was updated."""
         self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
@@ -50,7 +53,7 @@ class Patience:
 
     @property
     def impaired(self) -> frozenset[NodeId]:
-        """The clients that may wait for a reason of their own."""
+        """The clients whose own process or links a fault affects."""
         return self._conditions.impaired
 
     @property
@@ -64,7 +67,7 @@ class Patience:
         return self._conditions.offline
 
     def on_conditions(self, conditions: Conditions) -> list[NodeId]:
-        """Return the clients that have come back."""
+        """Note the network's new state, and return the clients that have come back."""
         before, self._conditions = self._conditions, conditions
         self._update(conditions.at_us, has_result=False)
         if not conditions.at_us:  # nodes are still booting
@@ -139,4 +142,5 @@ class Patience:
         return None
 
     def _reading_us(self, now_us: int) -> int:
+        """The stopwatch: the total time for which the network has served."""
         return self._served_us + (now_us - self._since_us if self.is_running else 0)

@@ -1,9 +1,10 @@
-"""Follows the ledger's own register of parties, licences and seats.
+"""Follows the ledger's register of parties, licences and seats in the validator set.
 
-The plan can't know which verbs fail. So it gives a verb every stage that its subject may lack, and
-every co-signer that may have a seat. With the register, the dispatcher drops the stages that are
-needless, and lets only members sign. The proposer and the voting key remain predictions; if they
-are wrong, the ledger refuses the change.
+A scenario's actions (*verbs*) are planned as transactions (*steps*) before the run, when it isn't
+known which of them will fail. So the plan gives a verb every step that it may need, and every
+co-signer that may have a seat. With the register, the dispatcher drops the needless steps, and lets
+only validators sign. The proposer and the voting key remain predictions; if they are wrong, the
+ledger refuses the change.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ class Permissions:
     ) -> None:
         self.fault_bound: Final = FaultBound(quorum=quorum)
         self.has_nodes: Final = has_nodes
-        """False in a screened run. No validator fills its epochs, so nothing may wait for one."""
+        """False in a screened run, which has a ledger but no validators, so nothing may wait for
+        one."""
         self.register: Final = register
         self.seated: dict[NodeId, Sequence] = dict.fromkeys(register.members, 0)
         """The validators in force, each with the block after which its term began."""
@@ -94,7 +96,9 @@ class Permissions:
         return has_changes
 
     def cosigners(self, step: DispatchStep) -> tuple[str, ...]:
-        """The co-signers of a step. Of a verb's candidates, those sign that have a seat now."""
+        """The co-signers of a step. For a verb's vote, only the planned ones that have a seat
+        now."""
         if step.plan.verb is None or step.plan.type not in ("VALIDATOR_UPDATE", "RULES_UPGRADE"):
             return step.plan.cosigners
-        return tuple(it for it in step.plan.cosigners if it in self.seated)[:MAX_COSIGNATURES]
+        seated = (party for party in step.plan.cosigners if party in self.seated)
+        return tuple(seated)[:MAX_COSIGNATURES]

@@ -1,11 +1,12 @@
-"""Pays for a purchase from the account that its verb names, if the buyer's usual one can't.
+"""Chooses which of a buyer's two cash accounts pays for a purchase.
 
-This is the last rule of the frozen guess in ``scenarios.verbs.cash_accounts``. The plan doesn't
-know what coupons, logs and unordered steps pay into that account, so the ledger's balances decide.
+The *usual* account pays if it can. The fallback is the *named* account, which the scenario's action
+(*verb*) mentions. ``scenarios.verbs.cash_accounts`` picks both before the run, but can't know what
+coupons and other workloads will pay into them. So the ledger's balances decide.
 
 A proposal or a bid fixes its cash account before the ledger takes the price. The usual account must
 keep every purchase that it could still have paid by then. So the choice waits for the payments that
-are under way, or that an absent party holds up.
+are under way, or that an unresponsive party holds up.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from scenarios.plan.remedies import Key
 from scenarios.verbs.spec import Fallback
 
 GRACE_US: Final = 100_000
-"""The time for which a purchase that lacks its price waits for payments that begin with it."""
+"""The time for which an unfunded purchase waits for payments that are sent at the same moment."""
 MAX_GRACES: Final = 20
 """How often that wait may be repeated while the price is under way. The limit keeps a slow
 payer from holding up the steps behind the purchase."""
@@ -138,7 +139,7 @@ class Purchases:
         return total
 
     def _legs(self, step: DispatchStep) -> tuple[tx.Leg, ...]:
-        """What a step moves. Of the steps of a sale, only the first states that."""
+        """The amounts that a step transfers. For a sale, they are read from its proposal."""
         operation = step.operation
         if step.plan.verb and step.plan.type in ("DVP_ACCEPT", "DVP_SETTLE"):
             run = self._progress.runs.get(step.plan.run_id)

@@ -1,13 +1,15 @@
-"""Decides which refused steps are sent again, because what they lacked has come after all.
+"""Decides which refused steps (planned transactions) are sent again, because what they lacked has
+come.
 
-A step that lacked funds is *credited* when a block brings its payer money that the plan puts first.
-A deferred step is *related* to a refusal if it is planned earlier and provides a key that the
-refusal lacks (``scenarios.plan.remedies``).
+When a client is unresponsive, its steps are *deferred*: later ones go on, and may be refused for
+lack of them. A *key*, such as ``("account", "bank-a/cash")``, names something that a step provides
+or lacks (``scenarios.plan.remedies``). A deferred step is *related* to a refusal, and may be its
+*remedy*, if it is planned earlier and provides a key that the refused step lacks.
 
-A step that was refused for lack of a deferred one is sent again when that one has succeeded, or
-when the money has arrived from steps planned before it. Later money counts only to replace funds
-that overtaking steps have spent. A step with a ``reference`` has only one attempt, because the
-ledger keeps its first result.
+The refused step is *parked*. It is sent again when its remedy has succeeded, or when it is
+*credited*: a block brings its payer money from steps planned before it. Later money counts only to
+replace funds that overtaking steps have spent. A step with a ``reference`` has only one attempt,
+because the ledger keeps its first result.
 """
 
 from __future__ import annotations
@@ -101,15 +103,17 @@ class Resending:
         keys = remedies.lacked(refused.plan, refused.place, refused.code)
         for key in keys:
             latest_first = reversed(self._succeeded.get(key, ()))
-            for step in takewhile(lambda it: it.ended_us > refused.sent_us, latest_first):
+            for step in takewhile(lambda step: step.ended_us > refused.sent_us, latest_first):
                 was_in_time = step.sent_us < step.executed_us < refused.executed_us
                 if step.index < refused.index and not was_in_time:
                     return step
         return self._park(refused, keys)
 
     def awaited_before(self, step: DispatchStep, *, is_covered: bool) -> DispatchStep | None:
-        """For a step that gets only one attempt: an earlier deferred step that may bring its funds,
-        unless it ``is_covered``, or that may lift a freeze, a halt or a pause."""
+        """An earlier deferred step that ``step``, which gets only one attempt, should wait for.
+
+        That is one that may lift a freeze, halt or pause, or bring funds unless ``is_covered``.
+        """
         keys = remedies.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
         if step.plan.need and not is_covered:
             keys += (("account", step.plan.need.account), ("name", step.plan.need.account))
@@ -180,7 +184,7 @@ class Resending:
     def on_done(self, step: DispatchStep) -> list[DispatchStep]:
         """Release and return the parked steps whose ``remedy`` must be looked up again."""
         self.unwatch(step)
-        found: set[DispatchStep] = set()
+        affected: set[DispatchStep] = set()
         for key in self._open.remove(step):
             parked, others = self._parked.steps[key], self._open.steps[key]
             end = len(parked)
@@ -188,10 +192,10 @@ class Resending:
                 self._succeeded[key].append(step)
             elif others:  # the steps behind it can still hope for it
                 end = bisect_right(parked, others[0].index, key=_INDEX)
-            found.update(parked[bisect_right(parked, step.index, key=_INDEX) : end])
-        released = sorted(found, key=_INDEX)
-        for each in reversed(released):
-            self._parked.remove(each)
+            affected.update(parked[bisect_right(parked, step.index, key=_INDEX) : end])
+        released = sorted(affected, key=_INDEX)
+        for parked_step in reversed(released):
+            self._parked.remove(parked_step)
         return released
 
 

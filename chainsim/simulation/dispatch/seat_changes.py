@@ -1,4 +1,6 @@
-"""Follows ``admit``, ``expel`` and ``revoke`` from their last receipt until they take effect.
+"""Follows changes of the validator set (*seats*) from their last receipt until they take effect.
+
+They come from a scenario's actions (*verbs*) ``admit``, ``expel`` and ``revoke`` (of a licence).
 
 The ledger takes one change of the validators at a time, and puts it in force some blocks later. A
 newcomer can vote only once it has also fetched the state. If the next change went ahead before
@@ -66,7 +68,10 @@ class SeatChanges:
         self._ask_for_block(now_us, step)
 
     def _ask_for_block(self, now_us: int, step: DispatchStep) -> None:
-        """An idle network makes no block, so a revoked firm would keep its seat indefinitely."""
+        """Have an empty transaction sent if the ledger needs a block to remove a revoked firm.
+
+        An idle network makes no block, so the firm would keep its seat indefinitely.
+        """
         probe = step.client, self._permissions.ordered_us
         if self._permissions.awaits_block and probe not in self._probes:
             self._probes.add(probe)
@@ -99,6 +104,7 @@ class SeatChanges:
         self._on_decided(now_us, run, seat)
 
     def _removal(self, run: VerbRun) -> Seat | None:
+        """The outcome of an ``expel`` or ``revoke``; None while it is still taking effect."""
         node = run.verb.spec.subject
         register = self._permissions.register
         if node in register.members:
@@ -117,6 +123,7 @@ class SeatChanges:
         return len(entered) >= quorum_size(len(seated), self._permissions.fault_bound)
 
     def _admission(self, now_us: int, run: VerbRun) -> Seat | None:
+        """The outcome of an ``admit``; None while it is still taking effect."""
         node, permissions = run.verb.spec.subject, self._permissions
         if node not in permissions.seated:
             return None if node in permissions.register.members else "lost"

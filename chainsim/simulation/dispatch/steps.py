@@ -1,4 +1,10 @@
-"""The planned transactions (steps) of a running simulation, and the queues that order them."""
+"""The planned transactions (*steps*) of a running simulation, and the queues that order them.
+
+The plan is cut into *rounds*. A step waits for all earlier rounds, and for the earlier steps on its
+accounts and its *deal* (a trade, payment or bid). Each of these has a ``Queue``. A step whose
+client is unresponsive is *deferred*: only the steps of its own deal go on waiting for it. A *verb*
+is a scenario's action of several steps.
+"""
 
 from __future__ import annotations
 
@@ -66,7 +72,7 @@ class DispatchStep:
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
         """The queues in which the step waits, each as (queue, own rank, rank to wait below)."""
         self.joined: tuple[tuple[Queue, int, int], ...] = ()
-        """Likewise, the queues in which others wait for it."""
+        """The queues in which others wait for this step, in the same form as ``queues``."""
         self.waits_in: Queue | None = None
         self.followers: dict[DispatchStep, None] | None = None
         """The steps of verbs that wait for this one even while it is deferred, and those of a
@@ -74,7 +80,7 @@ class DispatchStep:
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
         self.resumes_us = 0
-        """Until when the step waits for absent clients to come back, as its own client has."""
+        """The time until which the step waits for other clients to return, after its own has."""
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
         self.answer: records.Final | records.Refused | None = None
@@ -88,7 +94,8 @@ class DispatchStep:
 
     @property
     def debits(self) -> tuple[Debit, ...]:
-        """What the step takes from free balances, if it has an order."""
+        """The amounts that the step takes from free balances; none if it is outside the plan's
+        order."""
         return self.place.debits if self.place else ()
 
     def intended_body(self) -> Body | None:
@@ -138,14 +145,14 @@ class DispatchStep:
 
     def leave_queues(self) -> list[DispatchStep]:
         """Return the steps that may stop waiting, now that this step is done or deferred."""
-        found = self.deal[0].released() if self.deal else []
+        released = self.deal[0].released() if self.deal else []
         for queue, _, _ in self.joined:
             if queue.waiting:
-                found += queue.released()
-        for step in found:
+                released += queue.released()
+        for step in released:
             if step.index > self.index:
                 step.waited_for = self.index
-        return found
+        return released
 
     def rejoin_queues(self) -> list[DispatchStep]:
         """Make later steps wait for this step again; return the deferred steps of its trade."""
@@ -227,13 +234,13 @@ class Queue:
     def released(self) -> list[DispatchStep]:
         """Remove and return the steps that no longer have to wait in this queue. The queue of a
         trade, payment or bid returns all its waiting steps, so that each is examined again."""
-        waiting, found = self.waiting, []
+        waiting, released = self.waiting, []
         while waiting and (self._is_deal or self.first_below(waiting[0][0]) is None):
             step = heappop(waiting)[2]
             if step.waits_in is self:
                 step.waits_in = None
-                found.append(step)
-        return found
+                released.append(step)
+        return released
 
     def first_below(self, limit: int) -> DispatchStep | None:
         return self._members[0][2] if self.first() and self._members[0][0] < limit else None
@@ -250,7 +257,8 @@ class Queue:
 
 
 class Queues:
-    """The queue of the rounds, and one for each account, deal and group of unannounced orders."""
+    """All queues: that of the rounds, and one for each account, deal and group of authorities'
+    orders."""
 
     def __init__(self) -> None:
         self._rounds: Final = Queue()

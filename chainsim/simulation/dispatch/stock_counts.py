@@ -1,7 +1,9 @@
-"""Gives the report of an ``attest`` the total that had been redeemed when its vault counted.
+"""Completes a vault's report of its stock with the total that had been redeemed when it counted.
 
-The ledger deducts all further redemptions from the reported stock, so a late report brings no
-delivered stock back. The plan can't know that total, because a redemption may fail or be late.
+A scenario's ``attest`` action has a vault report how much of a commodity backs its tokens. Holders
+*redeem* tokens for the commodity. The ledger deducts all redemptions after the count from the
+reported stock, so a late report brings no delivered stock back. The total at the count can't be
+planned, because a redemption may fail or be late.
 
 The vault counts when the report is due, even if its client is down. But if the report waits for an
 earlier redemption that is under way, the count is taken to follow that redemption.
@@ -34,10 +36,10 @@ class StockCounts:
 
     def __init__(self) -> None:
         self._redeemed: Final = Counter[str]()
-        """By series: the ledger's total, as the latest block shows it."""
+        """Series -> the total redeemed, as the latest block shows it."""
         self._under_way: Final = defaultdict[str, dict[DispatchStep, int]](dict)
         self._counts: Final[dict[DispatchStep, _Count]] = {}
-        """By the report of each ``attest`` that has become due."""
+        """The count for each report that has become due."""
 
     def __contains__(self, step: DispatchStep) -> bool:
         return step in self._counts
@@ -70,7 +72,8 @@ class StockCounts:
         """The report of an ``attest`` as it would be sent now."""
         redeemed, under_way = self._counts[step]
         for redemption, amount in under_way.items():
-            # Only a strict verb waits for an absent holder, who otherwise comes after the count.
+            # Only a report with ``wait = true`` waits for an unresponsive holder. Otherwise that
+            # holder's redemption comes after the count.
             was_awaited = step.plan.ordering == "round" or not redemption.last_absent
             if was_awaited and redemption.code == OK:
                 redeemed += amount

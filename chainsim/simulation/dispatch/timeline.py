@@ -1,4 +1,10 @@
-"""Sorts the ledger's postings into the order of the plan, to tell late money from later money."""
+"""Sorts the ledger's postings (changes of balances) into the order in which they were planned.
+
+Suppose that payment 7 of the plan is refused for lack of funds, and then its payer gets money. If
+that comes from payment 5, which a fault had delayed, the dispatcher should send 7 again. If it
+comes from payment 9, then 7 would have failed anyway. A *position* is such an index in the plan,
+and a *step* is a planned transaction.
+"""
 
 from __future__ import annotations
 
@@ -150,7 +156,8 @@ class Timeline:
     def _postpone(
         self, settled: list[tuple[int, list[Change]]], free: Mapping[Holding, int]
     ) -> None:
-        """Move the items of a settlement cycle, last first, until they overdraw no payer."""
+        """Move settled payments and trades to later positions, last first, until no payer is
+        overdrawn."""
         settled.sort()
         debits: dict[Holding, list[int]] = defaultdict(list)
         for number, (_, changes) in enumerate(settled):
@@ -175,4 +182,5 @@ def _changes(receipt: Receipt) -> list[Change]:
         data = dict(receipt.data)
         asset, amount = data["asset"], int(data["amount"])
         return [((data["source"], asset), -amount), ((data["target"], asset), amount)]
-    return [((it.account, it.asset), it.delta) for it in receipt.postings if it.partition == "free"]
+    free = (posting for posting in receipt.postings if posting.partition == "free")
+    return [((posting.account, posting.asset), posting.delta) for posting in free]

@@ -1,14 +1,15 @@
-"""Ends the waits of a verb 24 hours after its planned time.
+"""Ends the waits of a *verb*, a scenario's action such as a sale, 24 hours after its planned time.
 
-The verb is then *overdue*, and stops waiting for other verbs. If it still lacks a step of an absent
-party, and is not binding yet, it is given up with E_DEADLINE.
+The verb is then *overdue*, and stops waiting for other verbs. If it still lacks a step
+(transaction) of an unresponsive party, it is given up with E_DEADLINE, unless it is *binding*: too
+far along to be undone.
 
 A client can't recall what it has been given. So a verb is not given up while it has a step under
-way that no clean-up could undo; it goes on when that step has its result.
+way that could not be undone; it goes on when that step has its result.
 
-A sale that the ledger had refused fails with the code of that refusal. A ``revoke`` or a maturity
-can make a sale or an issue fail before its deadline. A verb that has failed changes no holding,
-party or licence later, although its attestation or price may still arrive.
+A sale that the ledger had refused fails with the code of that refusal. A revoked licence or a
+maturity can make a sale or an issue fail before its deadline. A verb that has failed changes no
+holding, party or licence later, although a vault's attestation or a price may still arrive.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class VerbDeadlines:
         """The deadline and the id of each verb, in order of time. The first has an alarm."""
 
     def begin(self, now_us: int, run: VerbRun) -> None:
-        """Start the time of a verb."""
+        """Set the deadline of a verb that begins now."""
         if not self._deadlines:
             self._effects.append(Alarm(now_us + DEADLINE_US, "deadline"))
         self._deadlines.append((now_us + DEADLINE_US, run.verb.id))

@@ -1,7 +1,8 @@
-"""Holds the steps of verbs, and has the dispatcher examine them again.
+"""Holds back the steps of verbs, and has the dispatcher examine them again.
 
-``waiting`` holds the steps that have a place in the plan's order. Those of verbs with
-``wait = false`` have none, and are held here.
+A *verb* is a scenario's action, such as a sale, and its *steps* are its transactions. Most steps
+have a place in the plan's order, and ``waiting`` holds those. The steps of verbs with ``wait =
+false`` have none, and are held here.
 """
 
 from __future__ import annotations

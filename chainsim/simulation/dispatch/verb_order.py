@@ -1,6 +1,9 @@
-"""Finds the earlier verbs that a verb follows even while they wait for an absent party.
+"""Finds the earlier verbs that a verb must follow even while they wait for an unresponsive party.
 
-The queues of the plan go on past such verbs. ``scenarios.verbs.planner`` states the rules.
+A *verb* is a scenario's action, such as a sale, and its *steps* are its transactions. The
+dispatcher's queues go on past an unresponsive party, so they don't keep this order. A *strict* verb
+(``wait = true``) follows all earlier verbs of its parties, and later ones follow it. A *timed* verb
+only has a planned time. ``scenarios.verbs.planner`` states the rules.
 """
 
 from __future__ import annotations
@@ -18,21 +21,21 @@ class VerbOrder:
 
     def __init__(self) -> None:
         self._strict: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By party: the last strict verb."""
+        """Party -> its last strict verb."""
         self._timed: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By party: the other verbs since then, unless they are over."""
+        """Party -> its unfinished timed verbs since the last strict one."""
         self._issues: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By commodity: its last ordered issue."""
+        """Commodity -> its last issue in the plan's order."""
         self._attestations: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By commodity: the last attestation of any verb."""
+        """Commodity -> a vault's last attestation of its stock."""
         self._statements: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By series: the last attestation or report of any verb."""
+        """Series -> a vault's last attestation or report."""
         self._restrictions: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By series: the orders and reports on it, unless they are over."""
+        """Series -> the unfinished verbs that restrict it, such as halts and vaults' reports."""
         self._dealings: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """By series: the other ordered verbs that move it, unless they are over."""
+        """Series -> the other unfinished verbs in the plan's order that transfer it."""
         self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
-        """By owner and reference: the first payment, unless it is over."""
+        """(owner, reference) -> the first payment with that reference, until it is over."""
 
     def enter(self, run: VerbRun, step: DispatchStep) -> list[tuple[VerbRun, DispatchStep]]:
         """Note that a step is due, and return the steps of other verbs that it follows.

@@ -1,9 +1,12 @@
-"""Takes each verb from its first step to its outcome.
+"""Takes each *verb*, a scenario's action such as a sale, from its first step (transaction) to its
+outcome.
 
-After a refusal, the later steps are dropped, and the verb releases what it has reserved or opened.
-``verb_run`` has the states of one verb; this module acts on their changes, and records them.
+``verb_run`` has the states of one verb; this module acts on their changes, and records them. After
+a refusal, the later steps are dropped, and a *clean-up* releases what the verb has reserved or
+opened. Its transactions are outside the plan, so that positions in the plan stay valid.
 
-That *clean-up* is outside the plan, so that positions in the plan stay valid.
+A *repetition* is a verb with the same reference (idempotency key) as an earlier one. A *lane* is
+one customer's part of a move to a new custodian, and a *seat* is a place in the validator set.
 """
 
 from __future__ import annotations

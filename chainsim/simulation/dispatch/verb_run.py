@@ -1,4 +1,7 @@
-"""The progress of one verb: its steps, its failure and its clean-up.
+"""The progress of one *verb*: a scenario's action, such as a sale, whose transactions are *steps*.
+
+If a step fails, a *clean-up* undoes what the earlier ones have reserved. A *seat* is a place in the
+validator set, and a *lane* is one customer's part of a ``move`` to a new custodian.
 
 running ──> taking effect (only a change of seats) ──> succeeded
    │ a refusal, or the deadline
@@ -32,13 +35,14 @@ class VerbRun:
         self.steps: Final[list[DispatchStep]] = []
         """The steps that have been due so far."""
         self.succeeded = 0
-        """The number of those that have succeeded, which is the index of the current one."""
+        """The number of steps that have succeeded, which is the index of the current one."""
         self.unfinished = verb.length
         """The number of steps that are neither done nor dropped."""
         self.failure = ""
         """The code or reason with which the verb has stopped; empty while it hasn't."""
         self.stop: Stop | None = None
-        """Set if no refusal is the cause of that failure."""
+        """Where and why the dispatcher gave the verb up; None if the ledger refused it, or it
+        runs."""
         self.is_overdue = False
         """Whether the deadline has passed."""
         self.graces = self.grace_until_us = 0
@@ -48,27 +52,27 @@ class VerbRun:
         self.prerequisites: list[VerbRun] = []
         """The verbs of governance that must end before it begins."""
         self.registrations: list[DispatchStep] = []
-        """Likewise, the steps outside verbs that register its parties or open their accounts."""
+        """The steps outside verbs that must first register its parties or open their accounts."""
         self.skipped: Final[list[int]] = []
         """The positions of the steps that were needless. They count as succeeded."""
         self.had_seat = False
         """Whether the subject of a verb of governance was a validator at its last step."""
         self.candidacy: DispatchStep | None = None
-        """Stands for the wait of an ``admit`` until its node is current; it is never sent."""
+        """A placeholder step for the wait of an ``admit`` until its node has caught up."""
         self.is_candidate_late = False
         """Whether that wait has lasted for ``clients.patience``."""
         self.is_withdrawn = False
         """Whether an ``expel`` of its node became due before the vote, which is then never sent."""
         self.withdrawn: Final[list[VerbRun]] = []
-        """For an ``expel``: those admissions."""
+        """The admissions that this ``expel`` has withdrawn."""
         self.taking_effect: DispatchStep | None = None
-        """Stands for the wait until its change of seats is in force; it is never sent."""
+        """A placeholder step for the wait until the verb's change of seats is in force."""
         self.seat: Seat | None = None
         self.leftovers: tuple[Leftover, ...] = ()
         self.clean_up: Final[list[DispatchStep]] = []
         """The transactions of the clean-up so far."""
         self.cleaning: DispatchStep | None = None
-        """The one of those that is under way."""
+        """The transaction of the clean-up that is under way."""
         self.undo: list[Submission] = []
         """The rest of the clean-up, beginning with the transaction that is under way or paused."""
 
@@ -158,8 +162,8 @@ def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
     assert step.lane is not None
     customer, length = step.lane.customer, 1 + len(step.lane.holdings)
     newcomers = tuple(party for party in (customer, step.party) if party in verb.newcomers)
-    own = replace(verb, id=step.run_id, parties=(customer,), newcomers=newcomers)
-    return replace(own, length=length, binding=length - 1)
+    for_customer = replace(verb, id=step.run_id, parties=(customer,), newcomers=newcomers)
+    return replace(for_customer, length=length, binding=length - 1)
 
 
 def _code_of(step: DispatchStep) -> str:

@@ -1,7 +1,10 @@
 """Makes a verb's step wait for what its verb needs, apart from its turn in the plan's queues.
 
-A step is sent only after the previous step of its verb has succeeded. While a party is absent, its
-verb waits, and the rest of the market goes on. A verb that lacks something for good fails here.
+A *verb* is a scenario's action, such as a sale, and its *steps* are its transactions. A step is
+sent only after the previous step of its verb has succeeded. While a party is unresponsive
+(*absent*), its verb waits, and its steps are *deferred*: the rest of the market goes on. A verb
+that lacks something for good fails here. *Governance* changes the parties, their licences, or the
+*seats* in the validator set.
 """
 
 from __future__ import annotations
@@ -48,7 +51,8 @@ class VerbWaits:
         self._opening: Final[dict[DispatchStep, None]] = {}
         """The due and unfinished steps of a day's opening."""
         self._statements: Final[dict[DispatchStep, None]] = {}
-        """Likewise, the statements of vaults, which would replace a report that overtook them."""
+        """The due and unfinished statements of vaults, which would replace a report that overtook
+        them."""
 
     def on_due(self, step: DispatchStep) -> None:
         """Note a step outside verbs, for which verbs may have to wait."""

@@ -1,4 +1,8 @@
-"""Executes verbs: passes the dispatcher's events on, and tells it when a step waits or is dropped.
+"""Executes *verbs*: a scenario's actions, such as a sale, whose transactions are called *steps*.
+
+This is the dispatcher's entry to the ``verb_*`` modules. It passes events on to them, and says when
+a step waits or is dropped. A *seat* is a place in the validator set, and a *move* takes customers
+to a new custodian.
 
 For a held step, the dispatcher first calls ``wait``. If the step need not wait, it is dropped if it
 ``is_unwanted``, and is otherwise sent in its turn. ``attempts`` ends the steps that have a place in
@@ -93,7 +97,9 @@ class Verbs:
             self._admissions.withdraw(now_us, run)
         if step.place is None:
             self.held.add(step)
-            if step.plan.is_move:  # Nothing tells an absence here, so its followers hold no round.
+            if step.plan.is_move:
+                # No absence is detected for an unordered step, so it counts as deferred from the
+                # start. The steps that wait for it then hold up no others.
                 step.absent = step.client
 
     # Held steps
@@ -105,7 +111,8 @@ class Verbs:
         self.deadlines.enforce(now_us, run)
         if run.failure:
             return None
-        if run.verb.first:  # A repetition stands for its own wait, since the first may not be due.
+        if run.verb.first:
+            # The verb repeats another, which may have no due step yet. So it returns its own.
             return step if self._progress.awaits_original(run.verb) else None
         if awaited := self.waits.wait(now_us, run, step):
             return awaited

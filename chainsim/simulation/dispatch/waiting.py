@@ -1,4 +1,9 @@
-"""Keeps the steps that wait: holds, parks and defers them, and lists those to examine again."""
+"""Keeps the planned transactions (steps) that wait, and lists those for ``dispatcher`` to examine.
+
+A *held* step waits for its turn. A *parked* step was refused, and waits for another step that may
+remove the cause. A *deferred* step depends on an unresponsive (absent) client, so later steps go on
+without it.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +57,8 @@ class Waiting:
         self.unexamined.extend(self.closings)
 
     def park(self, now_us: int, step: DispatchStep, remedy: DispatchStep | None) -> None:
-        """Take a refused step out of the order until ``remedy``, or else any money, helps it."""
+        """Take a refused step out of the queues until the step ``remedy``, or new money, helps
+        it."""
         step.state = "parked"
         absent = step.last_absent
         if remedy:
@@ -65,6 +71,7 @@ class Waiting:
         If ``absent`` is empty, make them wait for ``step`` again."""
         if bool(absent) == bool(step.absent):
             return
+        # The market can't go on without the opening of its day, so that is never deferred.
         if opens_day(step.plan):
             self._effects.append(Awaited(now_us, absent, step.index))
             return

@@ -1,4 +1,9 @@
-"""Says why a fault had no effect."""
+"""Words the reason why a fault had no effect, for the summary of a run.
+
+A fault consists of *primitives*, single actions such as slowing a link. ``Touched`` counts what the
+fault did, and the chances that it had. ``Hostile`` makes a validator Byzantine, and ``Mangle``
+drops, delays or alters selected messages. Each class has a default reason in ``IDLE``.
+"""
 
 from __future__ import annotations
 
@@ -77,6 +82,7 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
 
 
 def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) -> str:
+    """Explain why a Byzantine behaviour had no effect."""
     kind = traits_of(primitive.behaviour)
     if touched.chances and kind.IDLE:
         return kind.IDLE

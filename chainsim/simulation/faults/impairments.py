@@ -3,6 +3,8 @@
 No progress is required of an impaired CPU, disk or link. A fault impairs no link until it has
 affected a message. A link that is only slower, or loses up to half of its messages, isn't impaired;
 the record gives the worst such latency and loss.
+
+A ``Window`` is one active period of a fault. A link is a pair of host numbers, (sender, receiver).
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from scenarios.support.rng import PPM
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""
 _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
-"""The message types on a link if a client is its sender, and if a client is its receiver."""
+"""The message type that a client sends, and the one that it receives."""
 
 
 def hindered(
@@ -94,6 +96,7 @@ def hindered(
                     shared_us = max(shared_us, rule_us)
                     shared.add(link)
                 if chance:
+                    # Several faults on one link lose messages independently of each other.
                     arrives = CERTAIN - lost.get(link, 0)
                     lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
     impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
@@ -115,8 +118,8 @@ def hindered(
         loss_ppm(lost),
         named(cut),
         tuple(
-            FlappingLinks(named(links), it.since_us, it.down_us, it.up_us)
-            for it, links in flapping.items()
+            FlappingLinks(named(links), rhythm.since_us, rhythm.down_us, rhythm.up_us)
+            for rhythm, links in flapping.items()
         ),
         {index: named(links) for index, links in by_fault.items()},
         named(filtered),
@@ -148,7 +151,7 @@ def _client_links(
         ends = [end for end, kind in enumerate(_CLIENT_MESSAGES) if _acts_on(rule, kind)]
         for link in (entry[:2] for entry in entries):
             yield from (
-                (link[it], link, rule) for it in ends if world.hosts[link[it]].kind == "client"
+                (link[end], link, rule) for end in ends if world.hosts[link[end]].kind == "client"
             )
 
 
@@ -178,6 +181,7 @@ def _impairs(rule: LinkRule) -> bool:
 
 
 def _latency_us(rule: LinkRule) -> int:
+    """The longest delay that a fault's rule gives a message."""
     latency_us = rule.latency_us or 0
     if rule.mangler is not None:
         latency_us = max(latency_us, rule.mangler.action.delay_us)

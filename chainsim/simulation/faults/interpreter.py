@@ -2,8 +2,11 @@
 
 Whenever a fault begins or ends, link rules, CPU and disk speeds, and the paused and Byzantine nodes
 are recomputed from the active faults. Nothing is undone step by step, so overlapping faults combine
-and ended ones leave nothing behind. Code that carries out a fault gets its ``Touched``, to count
-the effects.
+and ended ones leave nothing behind.
+
+A ``Window`` is one active period of a fault, and its *primitives* are the fault's single actions,
+such as ``Slow``. Its ``Touched`` counts the fault's effects. A node is made Byzantine by a
+*wrapper* around its honest code, which the window's *disguise* for that host builds.
 """
 
 from __future__ import annotations
@@ -62,7 +65,7 @@ class Interpreter:
         self._world: Final = world
         self._active: Final = active
         self._occupied: dict[int, int] = {}
-        """By host index: when the host finishes the work that it began during a slow-down."""
+        """Host index -> when the host finishes the work that it began during a slow-down."""
         world.network.transmission.struck = self._emit_impairments
 
     def change(self, now_us: int, window: Window) -> None:
@@ -116,8 +119,8 @@ class Interpreter:
         self._emit_impairments(now_us)
 
     def count_withheld(self, now_us: int, client: NodeId) -> None:
-        """Count a step that an offline client holds back as an effect of the faults that cut it
-        off, as its lost request would have been."""
+        """Count a transaction that an offline client holds back as an effect of the faults that cut
+        the client off, as its lost request would have been."""
         sender = self._world.network.hosts[client].instance
         for window in self._active:
             rules = (entry[2] for entry in window.links or () if entry[0] == sender)
@@ -126,12 +129,15 @@ class Interpreter:
 
     def _emit_impairments(self, now_us: int) -> None:
         hosts = self._world.hosts
-        occupied = [hosts[each] for each, until_us in self._occupied.items() if until_us > now_us]
+        occupied = [hosts[index] for index, until_us in self._occupied.items() if until_us > now_us]
         self._world.recorder.detail(hindered(now_us, self._world, self._active, occupied))
 
     def set_reach(self) -> None:
-        """Set how far each validator may process messages ahead of virtual time: its minimum link
-        latency, or 0 if it is Byzantine, a write may crash a process or a send end a hold."""
+        """Set how far each validator may process messages ahead of virtual time (see ``inbox``).
+
+        That is its minimum link latency. It is 0 if the validator is Byzantine, if a disk write may
+        crash a process, or if sending a message may release held ones.
+        """
         world = self._world
         times_us = [
             rule.latency_us
@@ -151,14 +157,14 @@ class Interpreter:
 
     def _set_rules(self, now_us: int) -> None:
         rules: dict[int, dict[int, list[LinkRule]]] = {}
-        for each in self._by_start():
-            if each.links is None:
-                each.links = [
+        for window in self._by_start():
+            if window.links is None:
+                window.links = [
                     (source, target, rule)
-                    for primitive, rule in each.rules
-                    for source, target in self._links(each, primitive)
+                    for primitive, rule in window.rules
+                    for source, target in self._links(window, primitive)
                 ]
-            for source, target, rule in each.links:
+            for source, target, rule in window.links:
                 rules.setdefault(source, {}).setdefault(target, []).append(rule)
         for host in self._world.hosts[1:]:
             links = rules.get(host.instance, {})
@@ -230,8 +236,8 @@ class Interpreter:
             host.slowed_by = host.fsyncs_slowed_by = ()
             host.recoveries = host.fsync_recoveries = ()
         for window in self._active:
-            factors = [each.factor_ppm for each in window.of(Slow)]
-            if factors + [each.factor_ppm for each in window.of(SlowDisk)] == [PPM]:
+            factors = [slow.factor_ppm for slow in window.of(Slow)]
+            if factors + [slow.factor_ppm for slow in window.of(SlowDisk)] == [PPM]:
                 window.touched.why = "its factor is 1"
                 continue
             for slow in window.of(Slow):
@@ -247,7 +253,7 @@ class Interpreter:
 
     def _set_recoveries(self) -> None:
         """Tell the hosts when each slow-down ends, since work is timed when it begins."""
-        for window in sorted(self._active, key=lambda each: each.ends_us or 0):
+        for window in sorted(self._active, key=lambda window: window.ends_us or 0):
             if window.ends_us is None:
                 continue
             for slow in window.of(Slow):
@@ -299,16 +305,16 @@ class Interpreter:
         """Pause a node if an active fault freezes it, and resume it otherwise."""
         if not host.up:
             return
-        wanted = [
+        freezing = [
             window
             for window in self._by_start()
             if any(host in window.hit(freeze.nodes) for freeze in window.of(Freeze))
         ]
-        if wanted:
-            wanted[0].stops(host)
-        if wanted and not host.paused:
+        if freezing:
+            freezing[0].stops(host)
+        if freezing and not host.paused:
             host.pause(now_us)
-        elif host.paused and not wanted:
+        elif host.paused and not freezing:
             host.resume(now_us)
 
     # Byzantine nodes
@@ -329,7 +335,9 @@ class Interpreter:
                 forget = wrapper.timers()
         if host.up and not host.REMOTE:
             host.set_handler(self.handler(host), forget)
-            takes_lead = any(traits_of(each.behaviour).TAKES_LEAD for each in window.of(Hostile))
+            takes_lead = any(
+                traits_of(hostile.behaviour).TAKES_LEAD for hostile in window.of(Hostile)
+            )
             starts_at_once = takes_lead or any(window.of(HostileClient))
             if starts_at_once and host.instance in window.wrappers:
                 for key in window.wrappers[host.instance][1].timers():

@@ -1,4 +1,7 @@
-"""Carries out the fault ``diverge``, and keeps the correct result of each block that it spoils.
+"""Carries out the fault ``diverge``, under which a validator miscalculates one balance.
+
+That spoils the state root of this block and of all later ones. This module keeps the correct
+counterpart of each such *spoilt* block.
 
 Validators have no switch for this fault: the simulator wraps their execution from outside. The
 error is in the state alone, so a validator's receipts change only where that balance matters later.
@@ -73,11 +76,13 @@ class Miscalculations:
         self._due: Final[dict[NodeId, Touched]] = {}
         """The validators whose miscalculation is not in the trace yet."""
         self._heights: Final[set[tuple[NodeId, Sequence]]] = set()
-        """Where each validator errs. It does so again when it replays its disk."""
+        """The (validator, height) of each error. A validator repeats it when it replays its
+        disk."""
         self._spoilt: Final[dict[Digest, SpoiltBlock]] = {}
         self._since: Final[dict[NodeId, Sequence]] = {}
         """The first wrong height of each validator whose last recorded block is wrong."""
         self._muted: Final[set[NodeId]] = set()
+        """The validators that have noticed their divergence, and stopped voting."""
         self._disqualified: dict[NodeId, Inability] = {}
         self._top = self._epoch_end = 0
         self._spare: Ledger | None = None
@@ -262,14 +267,16 @@ def _execute(
 ) -> tuple[BlockOutcome, Posting | None]:
     """Execute a block, and credit its first receiver of cash with ``size`` minor units too many."""
     outcome = ledger.execute_block(height, time_us, batch)
-    postings = (it for each in outcome.receipts + outcome.system_receipts for it in each.postings)
-    cash = (it for it in postings if it.asset in ledger.genesis.currencies)
-    credit = next((it for it in cash if it.delta > 0 and it.partition == "free"), None)
+    receipts = outcome.receipts + outcome.system_receipts
+    postings = (posting for receipt in receipts for posting in receipt.postings)
+    cash = (posting for posting in postings if posting.asset in ledger.genesis.currencies)
+    received = (posting for posting in cash if posting.delta > 0 and posting.partition == "free")
+    credit = next(received, None)
     if credit is None or not size:
         return outcome, None
-    held = ledger.get(BALANCE, credit.account, credit.asset) or NO_BALANCE
+    balance = ledger.get(BALANCE, credit.account, credit.asset) or NO_BALANCE
     key = key_bytes((BALANCE, credit.account, credit.asset))
     entries, replies = ledger.trees
-    entries = entries.update([(key, value_bytes(replace(held, free=held.free + size)))])
+    entries = entries.update([(key, value_bytes(replace(balance, free=balance.free + size)))])
     ledger.install(height, outcome.time_us, entries, replies)
     return replace(outcome, state_root=ledger.state_root), replace(credit, delta=size)

@@ -1,7 +1,8 @@
 """Tracks faults that act through ledger requests: membership, key and licence changes.
 
 Such a fault has had its effect when the ledger has executed its request. A change of the committee
-must also be in force (PBFT rule 27).
+must also be in force (PBFT rule 27). The effect, or the reason why there was none, is noted in the
+``touched`` of the fault's ``Window``, its active period.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""Carries out the fault ``outsider``.
+"""Carries out the fault ``outsider``: an attacker that sends forged proposals and votes.
+
+It signs with a key of its own, or with *former keys*: those of validators of earlier epochs.
 
 An outsider has no host, so that it can join a running simulation without changing the numbers and
 random draws of the others. Its messages use no link, and are no part of the network's traffic: they
@@ -29,7 +31,8 @@ BACK_OFF: Final = 10
 """The gap between attempts grows to this fraction (one in so many) of the fault's age. A day then
 has about 120 attempts, and the idle time between them is skipped."""
 FORMER_PACE: Final = (25_000, 100)
-"""The gap and back-off of former keys, whose votes matter only while a proposal is open."""
+"""(``MIN_GAP_US``, ``BACK_OFF``) for an outsider with former keys. It tries more often, because its
+votes matter only while a proposal is open."""
 _FIRST_EVENT: Final = 1 << 35
 """Above the numbers of the events that begin and end faults, which therefore come first."""
 
@@ -123,4 +126,6 @@ def _former_members(validator: Validator) -> list[Member]:
     for certified in validator.full.states_since(0):
         if certified.state.epoch < validator.committee.epoch:
             members += certified.state.members
-    return [each for each in dict.fromkeys(members) if each not in validator.committee.members]
+    return [
+        member for member in dict.fromkeys(members) if member not in validator.committee.members
+    ]
