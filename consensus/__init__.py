@@ -1,18 +1,20 @@
-"""Sans-IO consensus protocols. Start here.
+"""The consensus protocols, as state machines that do no input or output of their own. Start here.
+
+A *replica* is one validator's instance of a protocol. Its *host*, the simulator or a real process,
+passes it *events* such as a message, and carries out the *effects* that it returns.
 
 Reading order:
 
-1. ``types``: the committee and the arithmetic of quorums.
-2. ``messages``, ``encoding``, ``crypto``: the messages, their bytes and their signatures.
-3. ``events`` and ``effects``: the inputs and outputs of a replica. A host must carry out effects in
-   their order.
-4. ``protocol``: the interface of a protocol, and the table of those that exist.
-5. ``misbehaviour`` and ``accountability``: kinds of misbehaviour, their proofs, and who
-   caused a fork.
-6. ``pbft``: Castro and Liskov's protocol, with its theory of operation. ``raft`` is the shortest
-   protocol, and tolerates only crashes.
+    1. ``types``: the committee (the set of validators) and the arithmetic of quorums.
+    2. ``messages``, ``encoding``, ``crypto``: the messages, their bytes and their signatures.
+    3. ``events`` and ``effects``: the inputs and outputs of a replica.
+    4. ``protocol``: the interface that every protocol implements.
+    5. ``misbehaviour`` and ``accountability``: proofs of misbehaviour, and who caused a fork.
+    6. ``pbft``: Castro and Liskov's protocol, with its theory of operation. ``raft`` is the
+       shortest protocol, and tolerates only crashes.
 
-This package uses no ledger, clock, network, file or random number.
+This package uses no ledger, clock, network, file or random number. References such as "rule 13" are
+to ``consensus/pbft/README.md``.
 """
 
 from consensus import _compat  # noqa: F401

@@ -1,7 +1,7 @@
 """Causes of view changes (PBFT), round changes (QBFT) and halts.
 
-The text of a cause is recorded in a milestone and hashed into the run's digest, so it must never be
-reworded.
+A replica records the text of a cause in the run's trace, and ``cause_of`` parses it again. Runs are
+compared by the hash of their trace, so the texts must never be reworded.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
-"""Vote bit masks and certificate validation (rules 2, 4, 5, 13).
+"""Validates certificates, and encodes sets of voters as bit masks (rules 2, 4, 5, 13).
 
-All functions are pure, so observers and evidence checks can use them too.
+A *certificate* is a quorum (Q) of matching signed votes, which proves a step of the protocol to any
+reader. Distinct signers are counted, never messages: otherwise one Byzantine member could make a
+quorum by repeating itself. All functions are pure, so observers and evidence checks can use them
+too.
 """
 
 from __future__ import annotations
@@ -21,7 +24,7 @@ from consensus.types import Committee, Digest, Sequence
 Authentic = Callable[[Message], bool]
 """Whether a message carries its sender's valid signature under the committee's keys."""
 Accepts = Callable[[str, tuple[Message, ...], bool], bool]
-"""A replica's ``accepts_certificate``."""
+"""A replica's hook ``accepts_certificate``: (kind, votes, default verdict) -> final verdict."""
 
 
 def signed_by_member(
@@ -73,6 +76,7 @@ def prepared_certificate_is_valid(
         return False
     if len(certificate.prepares) != committee.quorum - 1:
         return False
+    # The proposal is the primary's vote, so a PREPARE of the primary must not count again.
     backups = mask_of(committee, (p.sender for p in certificate.prepares if p.sender != primary))
     if backups.bit_count() != committee.quorum - 1:
         return False

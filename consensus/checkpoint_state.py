@@ -23,6 +23,7 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
     sequence: Sequence
     header_hash: Digest
     reply_root: Digest
+    """The Merkle root of the reply table, which records each client's executed requests."""
     epoch: int
     members: tuple[Member, ...]
     scheduled: ScheduledChange | None = None
@@ -34,7 +35,8 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
         scheduled = None
         if self.scheduled is not None:
             scheduled = (self.scheduled.effective, _named(self.scheduled.members))
-        further = () if self.proposer is msgspec.UNSET else (self.proposer,)
+        # Without a proposer the field is left out of the hash altogether.
+        optional_fields = () if self.proposer is msgspec.UNSET else (self.proposer,)
         return digest_of(
             "checkpoint-state",
             self.header_hash,
@@ -43,7 +45,7 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
             _named(self.members),
             scheduled,
             self.sequence,
-            *further,
+            *optional_fields,
         )
 
     @property

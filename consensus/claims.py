@@ -164,7 +164,7 @@ def signers_of(by: object, rule: Rule) -> tuple[str, ...]:
         raise InvalidClaim(f"the rule {rule} takes no signers. Use backed or covers, or omit `by`")
     if isinstance(by, Iterable) and not isinstance(by, str):
         signers = list(by)
-        if all(isinstance(it, str) for it in signers):
+        if all(isinstance(name, str) for name in signers):
             return tuple(sorted(signers))
     raise InvalidClaim('`by` is not a list of names. List the ids of the signers, as in ["n1"]')
 

@@ -1,4 +1,8 @@
-"""A protocol-independent description of honest validators, used by checks and figures."""
+"""Describes how a protocol's honest validators behave, in terms that fit every protocol.
+
+Checks and figures must know, for example, whether a lost vote is resent, to tell how long progress
+may take. They read a ``Conduct`` instead of the options of a particular protocol.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +54,7 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
         With empty blocks and a strict interval, it is rounded up to a multiple of the interval."""
         if not (self.paces_full_blocks and self.empty_block_us and interval_us):
             return interval_us
+        # Round up to the next multiple of the interval.
         on_grid_us = -(-idle_us // interval_us) * interval_us
         return max(interval_us, min(on_grid_us, self.empty_block_us))
 

@@ -1,9 +1,9 @@
-"""Signatures: Ed25519 (RFC 8032), and a fast keyed-hash double for sweeps.
+"""Signatures: Ed25519 (RFC 8032), and a keyed hash as a fast stand-in for simulations.
 
 Both are used through ``Scheme``: it derives a ``Signer`` from a 32-byte seed and makes a
-``Verifier``. The double is unforgeable *inside one process*: a public key is the hash of a
-secret that only the signer and the scheme's own verifier hold, so a node that was given one
-``Signer`` can't sign for another.
+``Verifier``. The stand-in is unforgeable *inside one process*: a public key is the hash of a secret
+that only the signer and the scheme's own verifier hold, so a node that was given one ``Signer``
+can't sign for another.
 """
 
 from __future__ import annotations
@@ -21,12 +21,13 @@ SEED_SIZE: Final = 32
 MEMO_LIMIT: Final = 1 << 16
 """Maximum number of cached verification results; the cache is cleared when full."""
 FAST_MEMO_LIMIT: Final = 1 << 11
-"""The same for the fast scheme, where a large cache is slower than verifying again."""
+"""The cache limit of the fast scheme, where a large cache is slower than verifying again."""
 MEMO_BYTES: Final = 1 << 26
 """Maximum total size of the payloads in the verification cache: 64 MiB."""
 _UNSTORED: Final = (canonical("reply")[1:], canonical("packet")[1:])
-"""The first signed bytes of replies and of an external protocol's packets, after the byte that
-counts their fields. No block, certificate, proof or evidence contains their signatures."""
+"""The prefixes that identify the signed bytes of a reply or of an external protocol's packet; they
+start at the second byte, as the first counts the fields. The signatures of these messages are never
+stored in a block or proof, so a simulation may replace them (see ``Ed25519Scheme.vouch_to``)."""
 
 
 class Signer(Protocol):
@@ -93,6 +94,7 @@ class _MemoisingVerifier:
         self._verdicts[key] = verdict
 
     def _is_vouched_for(self, _public_key: bytes, _payload: bytes, _signature: bytes, /) -> bool:
+        """Whether the signature is a keyed hash that ``Ed25519Scheme.vouch_to`` allows instead."""
         return False
 
     def _check(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:

@@ -1,5 +1,8 @@
 """A protocol's self-description, so that no layer above ``consensus`` imports a protocol.
 
+A ``Declaration`` tells faults, checks and reports which messages a protocol has, who leads, and
+which faults it tolerates. A *sweep* is a search for failures that draws random faults to match.
+
 A replica factory has a ``Declaration`` as its attribute ``DECLARATION``. A protocol without one is
 assumed to use PBFT's messages.
 
@@ -310,11 +313,11 @@ _RULES = re.compile(r" \(PBFT rules? [^()]*\)")
 def _translate(text: str, words: tuple[tuple[str, str], ...]) -> str:
     terms, text = dict(words), _RULES.sub("", text)
 
-    def own(found: re.Match[str]) -> str:
-        word = terms[found[1].lower()]
-        if found[1].isupper():
-            return word.upper() + found[2]
-        return (word.capitalize() if found[1][0].isupper() else word) + found[2]
+    def own(match: re.Match[str]) -> str:
+        word = terms[match[1].lower()]
+        if match[1].isupper():
+            return word.upper() + match[2]
+        return (word.capitalize() if match[1][0].isupper() else word) + match[2]
 
     known = "|".join(sorted(map(re.escape, terms), key=len, reverse=True))
     return re.sub(rf"(?<![\w-])({known})(s?)(?![\w-])", own, text, flags=re.IGNORECASE)

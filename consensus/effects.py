@@ -1,12 +1,18 @@
 """Effects: the actions that a node asks its host to perform, in order.
 
-A host keeps one FIFO of effects per node across calls. ``Persist`` and ``Compact`` append at
-once; one fsync covers all that was appended when it starts; ``Send``, ``Broadcast`` and ``Claim``
-wait until every ``Persist`` queued before them is durable; timers act at once; input goes on being
-handled meanwhile. A crash may cut between any two effects and loses what was not synced.
+A node does no input or output itself. It returns effects, and its *host* (the simulator or a real
+process) carries them out. The order matters: if a vote left before the record of it was on disk,
+the node could forget the vote in a crash and then contradict it.
 
-``Deliver``, ``SupplyBlocks``, ``Settle`` and ``Install`` are consumed by the validator and never
-reach the host.
+So a host keeps one queue of effects per node, across events:
+
+- ``Persist`` and ``Compact`` write at once. One fsync covers all that was written before it starts.
+- ``Send``, ``Broadcast`` and ``Claim`` wait until every ``Persist`` before them is durable.
+- Timers are set at once, and input goes on being handled during an fsync.
+- A crash may fall between any two effects, and loses what was not synced.
+
+``Deliver``, ``SupplyBlocks``, ``Settle`` and ``Install`` are addressed to the validator that wraps
+the replica and owns the ledger. They never reach the host.
 """
 
 from __future__ import annotations

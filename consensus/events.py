@@ -1,4 +1,10 @@
-"""Events: a node's inputs from its host. Each carries the local time in microseconds."""
+"""Events: the inputs that a host (the simulator or a real process) passes to a node's ``handle``.
+
+A node reads no clock, socket or file, so all that it learns arrives as an event, with the local
+time in microseconds. That is why a run can be repeated exactly. The node answers with ``effects``.
+Some events come from the validator, which owns the ledger, to its replica, which only orders
+batches.
+"""
 
 from __future__ import annotations
 

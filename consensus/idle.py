@@ -20,7 +20,7 @@ from consensus.types import NodeId
 
 Key = TypeVar("Key")
 MAX_MISFIT: Final = 1 / 32
-"""The share by which a short period may differ from a multiple of a timer's period."""
+"""How far a short period may be from a multiple of a timer's period, as a share of the former."""
 
 
 class Idle(msgspec.Struct, frozen=True, kw_only=True):
@@ -57,7 +57,10 @@ class Skip(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def shorten(declared: Mapping[Key, Idle]) -> dict[Key, Idle]:
-    """The declarations of all nodes, with a common short period if one suits them all."""
+    """Give all idle nodes one shorter period, if there is one that fits all their timers.
+
+    The simulator must watch a whole period before it skips, so a shorter one lets it skip sooner.
+    """
     idles = declared.values()
     unit_us = lcm(*(idle.short_period_us or idle.period_us for idle in idles))
     timers_us = {timer_us for idle in idles for timer_us in idle.timers.values()}

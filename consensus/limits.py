@@ -1,7 +1,7 @@
-"""Limits on single messages (rule 32).
+"""Size limits on single messages, so that a Byzantine peer can't exhaust a replica (rule 32).
 
-The table of everything that a peer can make a replica store is in ``tests/unit/pbft/tables.py``.
-These limits are the same for all replicas: a proposal that one refuses, every one refuses.
+These limits are the same for all replicas: a proposal that one refuses, every one refuses. The
+limits on what a replica stores in total are listed in ``tests/unit/pbft/tables.py``.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ MAX_MESSAGE_BYTES: Final = 1 << 23
 a full window of 20, is under half a megabyte."""
 
 MAX_OPERATION_BYTES: Final = 1 << 16
+"""Maximum size of the encoded transaction in one request: 64 KiB."""
 
 BATCH_BYTES: Final = 1 << 18
 """Maximum total size of the operations and payloads in an honest batch of several requests, unless
@@ -25,6 +26,7 @@ MAX_BLOCK_BYTES: Final = MAX_MESSAGE_BYTES - (1 << 20)
 """The highest ``block_max_bytes``. It leaves room in a message for the block's justification."""
 
 MAX_PAYLOAD_BYTES: Final = 1 << 16
+"""Maximum padding of one request, with which a scenario models larger transactions."""
 
 MAX_COSIGNATURES: Final = 64
 """Maximum number of co-signatures on one request."""

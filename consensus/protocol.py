@@ -1,7 +1,12 @@
 """The interface between a consensus protocol and its validator.
 
-A replica (``ConsensusProtocol``) is built from an ``Environment``, and answers events with effects.
-``consensus.declaring.lookup`` finds a protocol by its name.
+The *validator* owns the ledger, the waiting requests and the stored states. Its *replica*
+(``ConsensusProtocol``) only decides in which order batches of requests are executed. The replica is
+built from an ``Environment``, and answers events with effects, so protocols are interchangeable and
+run unchanged in the simulator and in real processes.
+
+``consensus.declaring.lookup`` finds a protocol by its name. Rule numbers are those of
+``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -161,8 +166,8 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     next_signer: Signer | None = None
     """The key to rotate to, used once the committee lists it (rule 27)."""
     observers: Set[NodeId] = frozenset()
-    """Nodes outside the committee that may ask what was decided (rule 29). ``in`` tells who may
-    ask now. A copy also has the candidates for a seat that the scenario plans."""
+    """Nodes outside the committee that may ask what was decided (rule 29). A test with ``in`` tells
+    who may ask now. Iterating also yields the future validators that the scenario plans."""
     later_signers: tuple[Signer, ...] = ()
     """Keys added while ``next_signer`` was still pending. Any one rotation may be rejected."""
     directory: tuple[NodeId, ...] = ()
@@ -175,10 +180,11 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     reject: Callable[[Rejection], None] = ignore
     """Tells the host that the message being handled is a forgery; used only for statistics."""
     is_candidate: Callable[[NodeId], bool] = frozenset[NodeId]().__contains__
-    """Tells whether a node waits for a seat, and so may ask even if ``observers`` lacks it."""
+    """Tells whether a node waits to become a validator, and so may ask even if ``observers`` lacks
+    it."""
     quick_handover: bool = True
-    """False only to repeat a run of a release before 0.14.0, whose changes of the committee had
-    none of the shortcuts that spare a time-out."""
+    """Whether a change of the committee uses the shortcuts that avoid waiting for a time-out (rule
+    28). False only to repeat a run of a release before 0.14.0, which had none."""
 
 
 class ConsensusProtocol(Protocol):
@@ -293,6 +299,7 @@ _DEFAULTS: Final[dict[str, Any]] = {
     "idle": lambda _now_us: None,
     "skip": lambda _skip: None,
 }
+"""The value of each optional member of ``FullProtocol`` for a replica that lacks it."""
 
 
 class _WithDefaults:

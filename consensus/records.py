@@ -1,7 +1,8 @@
-"""Vote log records, each persisted before the message that it protects (rule 23).
+"""The records of the *vote log*, the file from which a replica learns its promises after a crash.
 
-Own PREPAREs and COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate
-imply them, and signing them again gives the same statement.
+Each record is persisted before the message that depends on it is sent (rule 23). A replica's own
+PREPAREs and COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate imply them,
+and signing them again gives the same statement.
 """
 
 from __future__ import annotations

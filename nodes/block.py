@@ -1,7 +1,8 @@
-"""Blocks: a hash-chained header, the ordered batch, and its execution results.
+"""Blocks: a hash-chained header, the ordered batch of requests, and their *receipts* (results).
 
-The hashed header holds no view, proposer, certificate or signature: those differ between
-honest nodes (rule 7).
+The hashed header holds no view, proposer, certificate or signature. Honest validators may decide
+the same batch in different views, or with different votes, and must still get the same hash (PBFT
+rule 7).
 """
 
 from __future__ import annotations
@@ -62,8 +63,8 @@ class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
     reply_root: Digest
     certificate: C
     system_receipts: tuple[Receipt, ...] = ()
-    """Receipts of the ledger's own actions at the start of the block, such as releasing expired
-    DvPs. They come last under the receipts root."""
+    """Receipts of the ledger's own actions at the start of the block, such as releasing the assets
+    of expired trades. They come last under the receipts root."""
 
     @property
     def hash(self) -> Digest:

@@ -56,8 +56,11 @@ class Chain:
         self._tip, self._blocks = base, list(kept)
 
     def forget_below(self, height: Sequence, needed: Sequence = 0, budget: int = 0) -> None:
-        """Prune the blocks below ``height``, but keep the newest of those from ``needed`` on, up to
-        a total of ``budget`` blocks and transactions."""
+        """Prune the blocks below ``height``.
+
+        A lagging peer may still need the blocks from ``needed`` on. Of those, the newest are kept,
+        as long as their ``weight_of`` fits into ``budget``.
+        """
         if height > self.height:
             return
         lowest = height

@@ -1,4 +1,8 @@
-"""The configuration that all nodes of a chain share from the start."""
+"""The configuration that all nodes of a chain share from the start.
+
+Validators, observers and clients are all built from one ``ChainSpec``. Its *genesis* is the
+ledger's initial state, which also names the first validators.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +83,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     clients: Clients = Clients()
     entry_nodes: EntryNodes = EntryNodes()
     candidates: Set[NodeId] = frozenset()
-    """The nodes that follow the chain while they wait for a seat; a simulation edits the set."""
+    """The nodes that follow the chain until they become validators; a simulation edits the set."""
     quick_handover: bool = True
     """See ``Environment.quick_handover``."""
 

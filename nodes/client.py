@@ -1,16 +1,20 @@
 """A client: signs and sends requests, and accepts a result after enough equal replies (rule 31).
 
-A request first goes to the protocol's contacts (in PBFT the primary). After a request time-out it
-is retransmitted to every validator (rule 21, ``client_retries``). Numbers count from 1, and
-outstanding ones stay less than ``window`` apart, because validators forget those below a client's
-window (rule 30). Further submissions queue in order.
+Up to f validators may answer falsely, so a result is *final* only once f+1 agree on it. A request
+first goes to the protocol's contacts (in PBFT the primary). After a request time-out it is
+retransmitted to every validator, so that they can replace a primary that ignores it (rule 21,
+``client_retries``).
 
-A request with an entry node of its own (``Submit.via``) goes only to that node, also when it is
-retransmitted, and only that node's reply counts.
+Requests are numbered from 1, and the ledger executes each number once, which makes retransmission
+safe. Outstanding numbers stay less than ``window`` apart, because validators forget those below a
+client's window (rule 30). Further submissions queue in order.
+
+An *entry node* is a node that the client trusts to forward a request and report its result. A
+request that names one (``Submit.via``) goes only to that node, and only that node's reply counts.
 
 After a restart the client resends its pending requests (``client_log``) and continues with the next
-number. If the disk is lost, that number comes from the clock, as in the paper. It is unused,
-because no client signs one request per microsecond.
+number. If the disk is lost, that number comes from the clock, as in Castro and Liskov's paper. No
+earlier request has it, because no client signs one request per microsecond.
 """
 
 from __future__ import annotations
@@ -88,7 +92,7 @@ class Client:
         self._claimed = False
         """Whether ``claim_number`` reserved numbers that are not yet in the log."""
         self._ticket = 0
-        """The highest submission ticket received."""
+        """The highest *ticket* received: the caller's own consecutive number for a submission."""
         self._queued: deque[Submit] = deque()
         self._outstanding: dict[int, Outstanding] = {}
         self._retries: Final = RetrySchedule(spec.parameters, self._outstanding)
@@ -119,7 +123,7 @@ class Client:
         return self._outstanding.keys()
 
     def _via(self, number: int) -> NodeId:
-        """The entry node that a request has of its own; empty if it has none, or isn't open."""
+        """The entry node that an open request names; empty if it names none, or isn't open."""
         opened = self._log.open.get(number)
         return (opened and opened.via) or ""
 
@@ -232,6 +236,8 @@ class Client:
             self._outstanding[request.number] = Outstanding(
                 request, now_us + self._retries.timeout_us
             )
+            # The log write comes before the send. Otherwise a crash could make the client use this
+            # number again for another operation, which would then never be executed.
             effects += (
                 Compute(signatures=signatures),
                 self._log.opened(request, submit.ticket, submit.via),
@@ -252,10 +258,12 @@ class Client:
         return [Send(via, AddressedRequest.of(request))] if via else []
 
     def _has_room(self) -> bool:
+        """Whether the next number is within one window of the oldest outstanding request."""
         number = self._log.number
         return number - next(iter(self._outstanding), number) < self._window
 
     def _sign(self, submit: Submit) -> tuple[Request, int]:
+        """Build and sign the next request; also return the number of signatures made."""
         request = Request(
             chain=self._chain,
             epoch=0,
@@ -286,8 +294,10 @@ class Client:
         if open_ is None or reply.client != self.party or reply.chain != self._chain:
             return []
         committee, sender = self.committee, reply.sender
+        # Replies count only under the keys of a committee that has been proven to this client.
         if reply.epoch > committee.epoch:
             return self._ask_for_committees(open_, reply)
+        # Each validator counts once, or a Byzantine one could make a result final by repeating it.
         if reply.epoch != committee.epoch or sender not in committee or sender in open_.answers:
             return []
         effects: list[Effect] = [Compute(verifications=1)]
@@ -324,6 +334,7 @@ class Client:
         effects: list[Effect] = []
         open_ = self._outstanding.pop(reply.number)
         self._retries.on_result(reply.number, now_us)
+        # The ledger's window has moved past this number, so its result can't be learnt any more.
         if reply.result == PASSED:
             ticket = self._log.open[reply.number].ticket
             effects.append(SubmissionRefused(ticket, reply.number, WINDOW_PASSED))
@@ -350,8 +361,10 @@ class Client:
         before = self._contacts(self.committee, self._view)
         self._view = view
         added = [to for to in self._contacts(self.committee, view) if to not in before]
-        unsent = (it for it in self._outstanding.values() if it.sent == 1 and not it.answers)
-        direct = (it.request for it in unsent if not self._via(it.request.number))
+        # A request that was retransmitted has gone to all validators already.
+        waiting = self._outstanding.values()
+        sent_once = (entry for entry in waiting if entry.sent == 1 and not entry.answers)
+        direct = (open_.request for open_ in sent_once if not self._via(open_.request.number))
         return [Send(to, request) for request in direct for to in added]
 
     def _ask_for_committees(self, open_: Outstanding, reply: Reply) -> list[Effect]:
@@ -411,6 +424,7 @@ class Client:
             unanswered = unanswered or not (
                 open_.answers or open_.later or open_.sent < MAX_UNANSWERED
             )
+        # If no known validator answers, all of them may have been replaced, so ask other nodes too.
         others = tuple(id_ for id_ in self._directory if unanswered and id_ not in self.committee)
         if behind or others:  # a query or its response was lost or incomplete
             effects.append(Compute(signatures=1))

@@ -56,11 +56,13 @@ class ClientLog:
     def __init__(self, rewrite_after: int = REWRITE_AFTER) -> None:
         self._rewrite_after: Final = rewrite_after
         self.number = 1
+        """The next unused request number."""
         self.ticket = 0
         """The highest submission ticket whose request was signed."""
         self.open: Final[dict[int, Opened]] = {}
         """The pending requests, by number."""
         self.ends: Final[list[CertifiedState]] = []
+        """The final checkpoint of each past epoch, oldest first; each names the next committee."""
         self._settled = 0
         """The number of obsolete records since the last compaction."""
 

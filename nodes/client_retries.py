@@ -1,10 +1,14 @@
-"""Decides when a client retransmits each of its outstanding requests (rule 21).
+"""Decides when a client retransmits each of its outstanding requests (PBFT rule 21).
 
-A late result may mean a backlog, which retransmissions would only lengthen. So a request is not
-retransmitted while results of earlier ones keep arriving. Beyond their first retransmission,
-requests behind the oldest share a budget. The client makes up for what it skipped as soon as a
-result shows that service is back. Neither limit applies to a request that a later one has
-overtaken, because validators serve a client in order: it or its replies were lost.
+A late result may mean that the network is overloaded, and retransmissions would make that worse. So
+two limits apply:
+
+- No request is retransmitted while results of earlier ones keep arriving.
+- After their first retransmission, all requests but the oldest share a small budget. The client
+  sends what it skipped as soon as a result shows that service is back.
+
+Validators serve a client in order. So if a later request is final already, the earlier one or its
+replies were lost, and neither limit applies to it.
 """
 
 from __future__ import annotations
@@ -21,8 +25,8 @@ from consensus.types import NodeId, View
 RETRANSMIT: Final[TimerKey] = ("retransmit",)
 """The client's only timer, due at the earliest retransmission time."""
 MAX_DOUBLINGS: Final = 1
-"""Cap on doublings of the retransmission interval, which is part of the bound on the time to
-finality after a fault heals."""
+"""How often the retransmission interval may double. The cap is low, because after a fault has
+ended, a request may wait a whole interval before it is sent again."""
 REPEATS_PER_TIMEOUT: Final = 8
 """The budget for repeated retransmissions of requests that wait behind the oldest."""
 SILENCE_SHARE: Final = 32
@@ -54,7 +58,9 @@ class Outstanding:
     def __init__(self, request: Request, due_us: int) -> None:
         self.request = request
         self.since_us = self.due_us = due_us
+        """When the request first became overdue, and when it is next to be retransmitted."""
         self.sent = 1
+        """The number of transmissions so far."""
         self.skipped = self.made_up = False
         """Whether the rate limit skipped the last retransmission; whether it was sent later."""
         self.answers: dict[NodeId, bytes] = {}
@@ -65,7 +71,7 @@ class Outstanding:
 
 
 class RetrySchedule:
-    """The due times of a client's requests, and its timer. Times are the client's ``Elapsed``."""
+    """The due times of a client's requests, and its timer. All times are monotonic local time."""
 
     def __init__(self, parameters: Parameters, outstanding: Mapping[int, Outstanding]) -> None:
         """``outstanding`` is the client's own table of requests by number, oldest first."""
@@ -84,7 +90,7 @@ class RetrySchedule:
         """When the budget allows the next repeated retransmission."""
         self._has_skipped = self._has_backed_off = False
         self._late_us = 0
-        """The delay between the due time of the last check of the oldest request and that check."""
+        """How late the timer was when it last found the oldest request overdue."""
 
     def on_sent(self, now_us: int) -> list[Effect]:
         """Set the timer for new requests, unless it fires by their due time anyway."""
@@ -209,6 +215,7 @@ class RetrySchedule:
         repeats = []
         for open_ in self._outstanding.values():
             if open_.due_us < now_us:
+                # The number of intervals from the due time until now, rounded up.
                 times = -((open_.due_us - now_us) // interval_us)
                 open_.due_us += times * interval_us
                 self._has_backed_off = True

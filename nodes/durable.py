@@ -1,16 +1,17 @@
-"""The durable files of a node, and their validation at boot (rule 25).
+"""The durable files of a node, and their validation at boot (PBFT rule 25).
 
-    superblock   whose disk it is, whether a process ever ran on it, and the mark of each file
-    log          the vote log
+    superblock   whose disk it is, whether a process ever ran on it, and each file's synced length
+    log          the vote log: what the validator has signed
     blocks       the chain of blocks, with snapshots of the state between them
+
+The meaning of damage depends on the file. If any of the vote log is lost, the validator has
+*amnesia*: it might contradict a vote that it has forgotten, so its key may never vote again. All
+other files are cut off before the damage and completed from peers, and the key stays valid. Data
+beyond a file's synced length (its *mark*) may be torn by a crash, which is no damage.
 
 An operator creates the superblock once, together with the key. The host notes the first start in it
 before the process does anything. So a disk without a superblock is blank, and a node that boots
 from it has amnesia, unless an operator declares that it never signed anything.
-
-The meaning of damage depends on the file. The vote log holds what was signed: if any of it is lost,
-that is amnesia, and the key can never vote again. All other files are cut off before the damage and
-completed from others, and the key stays valid.
 """
 
 from __future__ import annotations

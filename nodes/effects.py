@@ -1,4 +1,9 @@
-"""Effects that nodes emit only for traces and checks."""
+"""Effects with which nodes announce what they have done, such as executing a block.
+
+Unlike those of ``consensus.effects``, they ask the host for no action. They become records in the
+run's trace, which checks and figures read. A *light observer* is a node that keeps no ledger, and
+verifies proofs of single blocks, receipts and balances instead.
+"""
 
 from __future__ import annotations
 

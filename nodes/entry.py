@@ -1,13 +1,17 @@
-"""The entry node's part in serving a party that reaches the ledger through it.
+"""The work of an *entry node*: a validator or full observer that is a party's only contact.
+
+Such a party doesn't talk to all validators. It trusts its entry node to forward requests and to
+report their results:
 
     client ── EntryRequest ──> entry node ── Request ──> all validators
     client <───── Reply ────── entry node, once it has executed the block
 
 The other nodes send such a party no replies. ``entry_client`` has the client's part.
 
-A full observer's answer may lag by up to ``consensus.status_interval``. An entry node's censorship
-can't be simulated under Raft, whose messages are opaque. A malicious client sends its attacks
-directly to the validators.
+A full observer (a node that executes blocks but doesn't vote) may answer up to
+``consensus.status_interval`` late. Censorship by an entry node can't be simulated under Raft, whose
+messages the simulator doesn't read. A malicious client sends its attacks directly to the
+validators.
 """
 
 from __future__ import annotations
@@ -24,8 +28,9 @@ from nodes.chain_spec import EntryNodes
 class EntryRequest(Request, frozen=True, dict=True, tag="entry"):
     """A request on its way from a client to an entry node, which is to forward and answer it.
 
-    Its own class stands for the client's connection: without it, an entry node could not tell its
-    client's request from a copy that a validator has forwarded. Faults see it as any request.
+    The separate class models the client's connection: without it, an entry node could not tell its
+    client's request from a copy that a validator has forwarded. Network faults treat it like any
+    request.
     """
 
     @classmethod
@@ -41,7 +46,8 @@ class EntryRequest(Request, frozen=True, dict=True, tag="entry"):
 
 
 class AddressedRequest(EntryRequest, frozen=True, dict=True):
-    """A request with an entry node of its own, which need not be one of its party's."""
+    """A request that names its entry node itself, which need not be one of its party's usual
+    ones."""
 
 
 class Customers:

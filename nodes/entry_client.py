@@ -1,8 +1,9 @@
-"""A client that reaches the ledger through one entry node at a time, and trusts its answers.
+"""A client that reaches the ledger through one *entry node* at a time, and trusts its answers.
 
-It signs, stores and retransmits like any client. When its oldest request times out at the present
-node, it moves to the next one, and stays there for as long as that answers. The request keeps its
-number, so the ledger executes it once, however many nodes have forwarded it.
+An entry node forwards the client's requests to the validators and reports their results. The client
+signs, stores and retransmits like any other. When its oldest request times out at the present node,
+it moves to the next one, and stays there for as long as that answers. The request keeps its number,
+so the ledger executes it once, however many nodes have forwarded it.
 """
 
 from __future__ import annotations
@@ -26,9 +27,10 @@ from nodes.entry import EntryRequest
 
 
 class EntryClient(Client):
-    """The ``Node`` of a party with ``via``.
+    """The client of a party for which the scenario lists entry nodes (``via``).
 
-    ``nodes`` are its entry nodes in the order of trial. The client follows no committees.
+    ``nodes`` are these nodes, in the order in which they are tried. The client needn't know the
+    validators, so it doesn't track their changes.
     """
 
     def __init__(
@@ -80,7 +82,7 @@ class EntryClient(Client):
         due = [open_.request for open_ in self._retries.take_due(now_us)]
         # A request that went through its own or an earlier node says nothing about the present one.
         oldest = next((number for number in self._outstanding if not self._via(number)), None)
-        has_timed_out = oldest in self._tried_here and any(it.number == oldest for it in due)
+        has_timed_out = oldest in self._tried_here and any(r.number == oldest for r in due)
         if has_timed_out and len(self._nodes) > 1:
             self._turn += 1
             self._tried_here.clear()

@@ -1,7 +1,11 @@
 """The host of a node: decides which effects act at once and which wait for an fsync.
 
-Sans-IO: a host reads no clock, writes no file and opens no socket. It says what may happen now; a
-driver, simulated or real, does it. This is a driver's loop:
+A vote must not leave before the record of it is durable, or the node could forget the vote in a
+crash and contradict it. Nodes only return their writes and messages in order; the host enforces
+that order, for simulated and real nodes alike.
+
+A host reads no clock, writes no file and opens no socket. It says what may happen now; a *driver*,
+simulated or real, does it. This is a driver's loop:
 
     host = EffectHost(disk)
     effects = node.handle(Boot(clock_us, log, blocks))  # what the disk holds
@@ -151,6 +155,7 @@ class EffectHost:
             elif kind is Compute:
                 continue
             elif kind is Broadcast or kind is Send:
+                # A message also queues behind earlier delayed ones, to keep their order.
                 is_behind = disk.appended != disk.synced or self._messages
                 if is_behind and effect.message.WAITS_FOR_DISK:  # type: ignore[attr-defined]
                     self._messages.append((disk.appended, effect))  # type: ignore[arg-type]
@@ -174,6 +179,8 @@ class EffectHost:
 
     def sync(self) -> int:
         """Start an fsync if one is needed and none runs; return how many writes it covers, or 0."""
+        # One fsync runs at a time. Writes that arrive meanwhile share the next one, so a busy node
+        # doesn't pay for an fsync per vote.
         disk = self._disk
         if disk.appended != disk.started == disk.synced:
             return disk.start()

@@ -1,8 +1,9 @@
 """Pure functions that build and verify proofs for light observers (PBFT rule 29).
 
-The chain of trust: a quorum of a known committee signs a checkpoint, which names a header by hash.
-Each header names its parent, and its roots commit to requests, receipts and balances. COMMITs prove
-only an order, not a result.
+A *light observer* keeps no ledger and trusts no single validator. Its chain of trust is this: a
+quorum of a known committee signs a checkpoint, which names a block header by hash. Each header
+names its parent, and its Merkle roots commit to requests, receipts and balances. COMMITs would not
+do, as they prove only the order of requests and not their results.
 
 The verifiers return None for invalid evidence and never raise.
 """
@@ -98,14 +99,16 @@ def evidence_at(block: Block, places: Items[int]) -> tuple[ReceiptEvidence, ...]
     receipts = (*block.receipts, *block.system_receipts)
     leaves = [receipt.digest for receipt in receipts]
     requests = block.batch.requests
-    ordered = [request.digest for request in requests]
-    found = []
+    request_digests = [request.digest for request in requests]
+    evidence = []
     for place in places:
         path = merkle.inclusion_proof(place, leaves)
         head = (block.header.height, encode(receipts[place]), place, len(leaves), path)
         if place < len(requests):
-            order = merkle.inclusion_proof(place, ordered)
-            found.append(ReceiptEvidence(*head, requests[place], len(ordered), order))
+            request_path = merkle.inclusion_proof(place, request_digests)
+            evidence.append(
+                ReceiptEvidence(*head, requests[place], len(request_digests), request_path)
+            )
         else:
-            found.append(ReceiptEvidence(*head))
-    return tuple(found)
+            evidence.append(ReceiptEvidence(*head))
+    return tuple(evidence)

@@ -80,18 +80,18 @@ def verify(misbehaviour: Misbehaviour, rules: Rules) -> Verdict:
         return no(f"{what.culprit} is no member of the committee of epoch {rules.committee.epoch}")
     if what.first.sender != what.culprit or what.second.sender != what.culprit:
         return no(f"not both messages are of {what.culprit}")
-    extra = uncovered_in((what.first, what.second, *what.proofs))
-    if extra:
-        return no(f"a message carries {extra}")
+    unsigned_content = uncovered_in((what.first, what.second, *what.proofs))
+    if unsigned_content:
+        return no(f"a message carries {unsigned_content}")
     return judge(what, rules)
 
 
 def conflict(what: Misbehaviour, rules: Rules) -> Verdict:
-    """Two conflicting messages of one type for the same slot, checkpoint or view (rule 24)."""
+    """Judge the claim that a validator signed two conflicting messages of one type (rule 24)."""
     first, second = what.first, what.second
-    wanted = what.kind.removeprefix("conflicting-")
-    if wanted != first.TYPE or wanted != second.TYPE or what.proofs:
-        return no(f"two messages of the type {wanted} are wanted, and nothing else")
+    kind = what.kind.removeprefix("conflicting-")
+    if kind != first.TYPE or kind != second.TYPE or what.proofs:
+        return no(f"two messages of the type {kind} are wanted, and nothing else")
     if guard_key(first) != guard_key(second):
         return no("the two are about different things: an honest validator may sign both")
     if statement(first) == statement(second):
@@ -100,7 +100,7 @@ def conflict(what: Misbehaviour, rules: Rules) -> Verdict:
     if refused:
         return refused
     return yes(
-        f"{what.culprit} signed two different {wanted.upper()} messages for {place_of(first)}: "
+        f"{what.culprit} signed two different {kind.upper()} messages for {place_of(first)}: "
         f"{short(statement(first))} and {short(statement(second))}; an honest validator signs one"
     )
 

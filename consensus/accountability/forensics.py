@@ -87,19 +87,19 @@ def investigate(
 
     ``rules_of`` returns an epoch's verification rules, or None for an unknown epoch.
     """
-    kept = tuple(logs)
-    blame = forensics.blame(record for log in kept for record in log.records)
-    forks = tuple(forks_of(_decisions(kept)))
+    all_logs = tuple(logs)
+    blame = forensics.blame(record for log in all_logs for record in log.records)
+    forks = tuple(forks_of(_decisions(all_logs)))
     proofs: dict[tuple[NodeId, str], Misbehaviour] = {}
     for fork in forks:
         rules = rules_of(fork.first.epoch)
         if rules is None:
             continue
         same_view = fork.first.view == fork.second.view
-        for found in _signed_twice(fork) if same_view else blame(fork):
-            key = (found.culprit, found.kind)
-            if key not in proofs and verify(found, rules).holds:
-                proofs[key] = found
+        for evidence in _signed_twice(fork) if same_view else blame(fork):
+            key = (evidence.culprit, evidence.kind)
+            if key not in proofs and verify(evidence, rules).holds:
+                proofs[key] = evidence
     return Findings(forks=forks, proofs=tuple(proofs.values()))
 
 
@@ -119,16 +119,17 @@ def _decisions(logs: tuple[Log, ...]) -> list[Decision]:
 
 def forks_of(decisions: list[Decision]) -> Iterator[Fork]:
     """Each pair of different digests that were decided for one sequence."""
-    at: dict[tuple[int, Sequence], list[Decision]] = {}
+    by_slot: dict[tuple[int, Sequence], list[Decision]] = {}
     for decision in decisions:
-        at.setdefault((decision.epoch, decision.sequence), []).append(decision)
-    for several in at.values():
-        for first, second in combinations(several, 2):
+        by_slot.setdefault((decision.epoch, decision.sequence), []).append(decision)
+    for rivals in by_slot.values():
+        for first, second in combinations(rivals, 2):
             if first.digest != second.digest:
                 yield Fork(first, second)
 
 
 def _signed_twice(fork: Fork) -> Iterator[Misbehaviour]:
+    """Yield evidence against each member that voted for both decisions of one view."""
     for id_, vote in fork.first.votes.items():
         other = fork.second.votes.get(id_)
         if other is not None:

@@ -1,9 +1,10 @@
-"""The sign guard: a replica never signs a second digest under one key (rule 24).
+"""The sign guard, which keeps a replica from ever signing two conflicting messages (rule 24).
 
-It is a second safeguard, as a protocol's own rules already forbid whatever it refuses. Keys are
-(type, epoch, view, sequence), with 0 where a message has no view or sequence. The guard is filled
-again from the vote log at boot. Entries of past epochs and views (rule 12), and those below the
-stable checkpoint, are dropped, as nothing more is signed there.
+Messages conflict if they have different digests under one *key*: (type, epoch, view, sequence),
+with 0 where a message has no view or sequence. A protocol's own rules already forbid that, so the
+guard is a second safeguard. It is filled again from the vote log at boot. Entries of past epochs
+and views (rule 12), and those below the stable checkpoint, are dropped, as nothing more is signed
+there.
 """
 
 from __future__ import annotations
@@ -63,7 +64,10 @@ class SignGuard:
         return self._signed.setdefault(key, digest) == digest
 
     def is_over(self, key: Key) -> bool:
-        """Whether ``key`` is of a past epoch or view. A later one becomes the current one."""
+        """Whether ``key`` is of a past epoch or view, in which nothing may be signed any more.
+
+        A key of a later epoch or view advances the guard to it, and drops the older entries.
+        """
         if key[0] == CHECKPOINT or (now := self.stage(key)) == self._stage:
             return False
         if now > self._stage:

@@ -6,8 +6,8 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 - ``replica``: event dispatch
 - ``core``: shared state, effects, keys, and the hooks that a protocol implements
 - ``states``: the flags of a replica, their transitions, and what each allows
-- ``guard``: the sign guard (rule 24)
 - ``ballot``: vote counting (rules 2 and 32)
+- ``pacing``: flow control for proposals (rule 7)
 - ``future``: the buffer for early messages (rule 32)
 - ``requests``: admission and forwarding of client requests (rules 3 and 21)
 - ``submitter``: batching of client requests for Raft and external protocols
@@ -25,6 +25,6 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 - ``recovery``: booting from the disk (rules 23 to 26)
 - ``timeouts``: bounds on time-outs
 - ``answers``: rate limits on responses (rule 32)
-- ``invariants``: conditions that hold between events, which the simulator checks
+- ``self_checks``: invariants and memory bounds, which the simulator checks between events
 - ``waits``: marks the stall diagnosis of an idle replica
 """

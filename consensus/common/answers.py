@@ -1,7 +1,8 @@
 """Rate limiting of responses, which may be much larger than the requests (rule 32).
 
-A requester gets a limited number of items per half status interval, each once. A replayed request
-therefore uses up only the response to that request. Honest requesters retry.
+Without a limit, a Byzantine peer could fill a replica's link by asking for the same batch again and
+again. A requester gets a limited number of items per interval, each once. So an attacker who
+replays an honest peer's request uses up only the response to that request. Honest requesters retry.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ class Answers:
     def __init__(self, interval_us: int) -> None:
         self._interval_us: Final = interval_us
         self._given: dict[NodeId, dict[Any, int]] = {}
+        """Requester -> item -> time at which it was sent, oldest first."""
 
     def allow(self, asker: NodeId, what: Any, now_us: int, limit: int) -> bool:
         """Whether ``asker`` may be sent item ``what``: once per interval, up to ``limit`` items."""

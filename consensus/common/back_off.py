@@ -1,9 +1,13 @@
-"""Back-off of STATUS on an idle network (rule 17).
+"""Lets an idle network send fewer STATUS messages (rule 17).
+
+A STATUS reports a replica's progress, so that peers can resend what it lacks. A replica without
+progress normally sends one at every *tick* of its status timer. During *back-off* it sends one in
+32. A peer *confirms* the replica's state by reporting the same one.
 
 A replica backs off only while a quorum has recently confirmed its own state. Every decision and
 every view change involves an honest member of that quorum, which then stops confirming the old
 state. So the confirmations of a replica that was left behind expire, and it returns to one STATUS
-per interval. Until then, the replicas that moved on send it theirs at every interval.
+per interval. Until then, the replicas that moved on *notify* it: they send it theirs at every tick.
 """
 
 from __future__ import annotations
@@ -127,6 +131,7 @@ class BackOff:
 
     def _validity_us(self, newest_first_us: list[int]) -> int:
         """The time left until fewer than a quorum have recently confirmed this replica's state."""
+        # The replica itself is one member of the quorum.
         needed = self._core.committee.quorum - 1
         if len(newest_first_us) < needed:
             return 0
@@ -160,7 +165,7 @@ class BackOff:
         return status.epoch == own.epoch and (
             status.executed > own.executed
             or status.stable > own.stable
-            or any(it.sequence > own.executed and it not in own.slots for it in status.slots)
+            or any(slot.sequence > own.executed and slot not in own.slots for slot in status.slots)
         )
 
     def next_allowed_us(self) -> int:

@@ -1,8 +1,10 @@
 """Fetches the blocks that were decided while a state was transferred (rule 22).
 
-The sources have retained them (``leases``). Each block is requested from one source, like a piece
-of the state, so a narrow link carries no copies. Near the tip, f+1 members are asked to send the
-rest and the next new ones (``block_feed``). Another state is fetched only if this fails.
+The chain keeps growing while a lagging replica fetches a state, so the replica still lags once it
+has installed it. Its *sources*, the peers that it fetched from, have retained the later blocks
+(``leases``). Each block is requested from one source, so a narrow link carries no copies. Near the
+*tip* (the newest block), f+1 members are asked to send the rest and the next new ones
+(``block_feed``). Another state is fetched only if this fails.
 """
 
 from __future__ import annotations
@@ -47,6 +49,7 @@ class Backlog:
         heights = range(
             core.executed + 1, min(newest, core.executed + core.limits.batches_ahead) + 1
         )
+        # Forget overdue requests for blocks that are not needed any more.
         for path in self._sources.asked.keys() - self._sources.open.keys():
             height = int(path.removeprefix(BLOCK)) if path.startswith(BLOCK) else 0
             if height not in heights or core.catch_up.has(height):
@@ -75,6 +78,7 @@ class Backlog:
         return is_gaining and self._sources.quiet < WAIT_INTERVALS
 
     def _ask_for_tip(self) -> None:
+        """Ask the next f+1 members in turn, of which one is honest, for all remaining blocks."""
         core, members = self.core, self._sources.able
         for _ in members[: core.configurations.newest.weak_quorum]:
             self._sources.send(members[self._tip_requests % len(members)], core.executed, TIP)

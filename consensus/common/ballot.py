@@ -1,4 +1,8 @@
-"""Vote counting: one vote per member, and quorums per digest (rules 2 and 32)."""
+"""Vote counting: one vote per member, and quorums per digest (rules 2 and 32).
+
+PBFT and QBFT keep a ``Ballot`` for each phase of each proposal. Votes may arrive before the
+proposal, so a ballot takes votes for any digest, and ``matching`` picks those for the right one.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ from consensus.types import Committee, Digest, NodeId
 V = TypeVar("V", bound=Vote)
 
 MORE: Final = -1
-"""Result of the vote-counting fast path for a message that needs full handling."""
+"""The fast path's result for a message that needs more than counting, and so the full handler."""
 _PROVEN: Final = "proven under"
 """Entry in a vote's ``__dict__`` that caches, for all receivers, the public key under which its
 signature verified."""
@@ -28,6 +32,8 @@ class Ballot(Generic[V]):
     def take(self, vote: V, core: Core) -> bool:
         """Count a member's first valid vote and return True. Report a conflicting one."""
         position = self.position_of(vote.sender, core.committee)
+        # Only a member's first vote counts. A second one for another digest proves that the member
+        # is Byzantine, and must not take back a vote that a quorum may already include.
         known = self.votes.get(position)
         if known is not None:
             if known.digest != vote.digest:
@@ -39,7 +45,11 @@ class Ballot(Generic[V]):
         return True
 
     def position_of(self, sender: NodeId, committee: Committee) -> int:
-        """The key of a vote. Non-members, whom only an override counts, follow the members."""
+        """The key under which a sender's vote is stored.
+
+        Non-members count only if a subclass overrides the check of votes. They get keys after the
+        members'.
+        """
         if sender in committee.positions:
             return committee.positions[sender]
         taken = {vote.sender: position for position, vote in self.votes.items()}
@@ -86,11 +96,11 @@ class Ballot(Generic[V]):
         votes = self.votes
         if len(votes) < count:
             return None
-        found = []
+        agreeing = []
         for position in sorted(votes):
             if votes[position].digest == digest:
-                found.append(votes[position])
-        return tuple(found[:count]) if len(found) >= count else None
+                agreeing.append(votes[position])
+        return tuple(agreeing[:count]) if len(agreeing) >= count else None
 
     @property
     def mask(self) -> int:

@@ -1,9 +1,10 @@
-"""Sends certified batches to peers that lag, faster than the chain grows (rule 17).
+"""Sends decided blocks to peers that lag, faster than the chain grows (rule 17).
 
-Each STATUS of such a peer is answered with the blocks that follow those already sent. Until its
-next STATUS, the peer also gets one more for each block that is executed here. So it gains on the
-chain at any block rate. Once it has reached the tip, it gets the blocks whose votes it had dropped
-as too early, and can join the agreement without a pause in the load.
+A peer reports its height in periodic STATUS messages. Each is answered with the blocks that follow
+those already sent, with the certificates that prove them. Until its next STATUS, the peer also gets
+one more for each block that is executed here. So it gains on the chain at any block rate. Once it
+has caught up, it gets the blocks whose votes it had dropped as too early, and can join the
+agreement without a pause in the load. A STATUS without a signature is a non-member's.
 """
 
 from __future__ import annotations
@@ -27,9 +28,11 @@ class Feed(NamedTuple):
     executed: Sequence
     """The peer's height in its last STATUS."""
     sent: Sequence
+    """The last block that was sent to the peer."""
     ceiling: Sequence
     """The last block to send before the next STATUS, so that a slow link is not flooded."""
     until_us: int
+    """When the feed ends, unless another STATUS renews it."""
 
 
 class BlockFeed:
@@ -65,6 +68,8 @@ class BlockFeed:
         votes."""
         core, limits, asker = self.core, self.core.limits, asker_of(request)
         sent, room, before = executed, limits.blocks_per_resend, self._feeds.get(asker)
+        # The peer is making progress, so don't repeat blocks, and allow more the faster it
+        # executes.
         if before is not None and executed > before.executed:
             sent = max(sent, before.sent)
             room += 2 * (executed - before.executed)

@@ -1,9 +1,13 @@
-"""STATUS, resends, and catching up by certified batches (rules 16 and 17).
+"""Repairs the loss of messages, and lets a lagging replica catch up (rules 16 and 17).
 
 No message is retransmitted by a timer of its own. A replica that lacks something, or makes no
-progress, sends STATUS. Peers resend what two successive STATUS report as missing. So a single lost
-message leaves no replica behind, and a busy healthy network needs no resends. An idle one
-needs few STATUS (``back_off``).
+progress, sends a STATUS that says what it has. Peers resend what two successive STATUS report as
+missing; what only one lacks may still be on its way. So a single lost message leaves no replica
+behind, and a busy healthy network needs no resends. An idle one needs few STATUS (``back_off``).
+
+Missed blocks are sent as *certified batches*: with the quorum of votes that decided them, so the
+receiver needn't trust the sender. A peer's mere word that it is ahead is only a *claim*. A
+*follower* is a node outside the committee; its STATUS is unsigned.
 """
 
 from __future__ import annotations
@@ -55,8 +59,10 @@ class CatchUp(ABC, Generic[C]):
     def __init__(self, core: Core) -> None:
         self.core = core
         self._previous: dict[str, Status] = {}
+        """Each peer's last valid STATUS; ``_heard_us`` has its time of arrival."""
         self._heard_us: dict[str, int] = {}
         self._caught: dict[Sequence, tuple[C, Batch]] = {}
+        """Verified batches from peers, which wait for their turn to execute."""
         self._target: Sequence = 0
         """The highest sequence that others have executed, by proof or by a recent claim."""
         self._proven: Sequence = 0
@@ -64,6 +70,7 @@ class CatchUp(ABC, Generic[C]):
         self._doubts = 0
         """The status intervals since the last claim in which a quorum has contradicted it."""
         self._progress: tuple[int, bool, int, int] = (-1, True, -1, -1)
+        """(view, active, executed, stable) at the last expiry of the status timer."""
         self._followers: Final = Answers(core.parameters.status_interval_us // 2)
         """Rate limiter for responses to unsigned STATUS messages."""
         self._attempts: dict[str, int] = {}
@@ -122,6 +129,7 @@ class CatchUp(ABC, Generic[C]):
     # -- sending STATUS ----------------------------------------------------------------
 
     def watch(self) -> None:
+        """Start the status timer at its full rate, as the replica may soon lack something."""
         self._end_back_off(self.core.parameters.status_interval_us)
 
     def _end_back_off(self, first_tick_us: int) -> None:
@@ -151,7 +159,7 @@ class CatchUp(ABC, Generic[C]):
         self._claimed(sequence)
 
     def _claimed(self, sequence: Sequence) -> None:
-        """Try to catch up to ``sequence``, although the message may be damaged or a lie."""
+        """Try to catch up to ``sequence``, although the message that names it may be false."""
         self._target = max(self._target, sequence)
         self._doubts = 0
 
@@ -301,19 +309,22 @@ class CatchUp(ABC, Generic[C]):
             self._answer_follower(message)
             return
         asker = message.sender
-        soonest = self._heard_us.get(asker, -core.parameters.status_interval_us)
-        if core.now_us - soonest < core.parameters.status_interval_us // 2:
+        heard_us = self._heard_us.get(asker, -core.parameters.status_interval_us)
+        if core.now_us - heard_us < core.parameters.status_interval_us // 2:
             return
+        # Ignore a replayed older STATUS. After a long silence, accept one with less progress
+        # anyway, as the peer's disk may have lost data.
         before = self._previous.get(asker)
-        silent_us = core.now_us - soonest
-        speaks = silent_us < SILENCE * core.parameters.status_interval_us
-        if before is not None and speaks and not _follows(message, before):
+        silent_us = core.now_us - heard_us
+        was_heard_lately = silent_us < SILENCE * core.parameters.status_interval_us
+        if before is not None and was_heard_lately and not _follows(message, before):
             return
         if not core.membership.may_ask(message):
             return
         self._heard_us[asker] = core.now_us
         if message.epoch == core.committee.epoch:
             self._silent = 0
+        # The claim is unproven, so cap it: a Byzantine peer could name any height.
         if message.executed > core.executed:
             self._claimed(min(message.executed, core.executed + core.limits.batches_ahead))
         self._previous[asker] = message
@@ -364,6 +375,7 @@ class CatchUp(ABC, Generic[C]):
         data that all members have. The choice rotates while the peer makes no progress."""
         core = self.core
         self._turn_us = core.now_us
+        # One of any f+1 members is honest, and answers from all would flood the lagging peer.
         n = core.committee.n
         distance = core.position - core.committee.position(now.sender) - 1
         return (distance - self._attempts.get(asker_of(now), 0)) % n < core.committee.weak_quorum
@@ -394,6 +406,7 @@ class CatchUp(ABC, Generic[C]):
         return lag > 0
 
     def _resend_stable(self, before: Status, now: Status) -> None:
+        """Send a peer the proof of a newer stable checkpoint, or the CHECKPOINT that it lacks."""
         core = self.core
         if now.stable < core.stable and before.stable < core.stable:
             if self.is_my_turn(now):
@@ -414,11 +427,14 @@ class CatchUp(ABC, Generic[C]):
             backlog.arrived(message.sequence, message.sender)
 
     def _accept(self, message: CertifiedBatch[C]) -> None:
+        """Verify a certified batch, and queue it for execution."""
         core = self.core
         sequence, certificate = message.sequence, message.certificate
         if sequence > core.executed + core.limits.batches_ahead or sequence in self._caught:
             return
         decision = self.decision(sequence)
+        # Two valid certificates for different batches mean that the chain has forked: more than f
+        # validators are Byzantine, and going on would only deepen the damage (rule 33).
         if decision is not None:
             differs = certificate.digest != decision.digest
             if differs and certificate.sequence == sequence and core.valid_commits(certificate):

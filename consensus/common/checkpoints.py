@@ -1,4 +1,10 @@
-"""Checkpoints and garbage collection (rules 9 to 11)."""
+"""Checkpoints and garbage collection (rules 9 to 11).
+
+Every few blocks, each replica signs a CHECKPOINT with the digest of its state. A quorum of equal
+ones makes that state *stable*: a lagging peer can fetch and verify it, so the votes up to there may
+be dropped. The last stable checkpoint is the *low watermark*. Only the *window* of sequence numbers
+from there to the *high watermark* may be in progress, which bounds the log.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +61,7 @@ class Checkpoints:
         if not self.is_boundary(sequence):
             return
         self.sign_own(event.state)
+        # The replica may already know the proof that this checkpoint ended an epoch.
         ended = core.configurations.ended_at(sequence)
         if ended is not None:
             self._adopt(ended.proof)
@@ -95,6 +102,7 @@ class Checkpoints:
         core = self.core
         if message.sequence <= core.stable or not self.is_boundary(message.sequence):
             return
+        # Beyond the window only one vote per sender is kept, so that a flood takes no memory.
         if message.sequence > core.high:
             self._remember_ahead(message)
             return
@@ -119,6 +127,7 @@ class Checkpoints:
         if not core.counts_vote(message):
             return
         self._ahead[message.sender] = message
+        # One of the f+1 highest senders is honest, so the lowest of their checkpoints is real.
         beyond = sorted((c.sequence for c in self._ahead.values()), reverse=True)
         weak = core.committee.weak_quorum
         if len(beyond) >= weak:
@@ -140,8 +149,8 @@ class Checkpoints:
         votes = self._votes.get(message.sequence, {})
         if len(self._ahead) + len(votes) < core.committee.quorum:
             return  # the common case: avoid O(n) work for each of n votes
-        held = {**self._ahead, **votes}
-        matching = [vote for vote in held.values() if (vote.sequence, vote.digest) == wanted]
+        by_sender = {**self._ahead, **votes}
+        matching = [vote for vote in by_sender.values() if (vote.sequence, vote.digest) == wanted]
         if len(matching) >= core.committee.quorum:
             matching.sort(key=lambda vote: core.committee.position(vote.sender))
             self.adopt(tuple(matching[: core.committee.quorum]))
@@ -152,6 +161,8 @@ class Checkpoints:
         sequence = proof[0].sequence
         if sequence <= core.stable or core.halted:
             return
+        # Keep the log until this replica has reached the checkpoint itself: it may still need those
+        # slots to get there.
         if sequence > core.executed:
             if not self._pending or self._pending[0].sequence < sequence:
                 self._pending = proof
@@ -176,11 +187,13 @@ class Checkpoints:
         self._move(certified)
 
     def _adopt(self, proof: tuple[Checkpoint, ...]) -> None:
+        """Compare this replica's own state with a quorum's proof, and make it stable if equal."""
         core = self.core
         sequence, digest = proof[0].sequence, proof[0].digest
         state = self._states.get(sequence)
         if state is None or sequence <= core.stable:
             return
+        # A quorum includes honest replicas, so the state that is wrong is this replica's own.
         if state.digest != digest:
             core.diverged(sequence)
             core.transfer.wanted(sequence, digest, proof)
@@ -209,6 +222,7 @@ class Checkpoints:
             core.membership.ended(certified)
             return
         core.out.append(Compact(tuple(self.live_records())))
+        # The window has moved, so votes that were beyond it may count now.
         due = [vote for vote in self._ahead.values() if vote.sequence <= core.high]
         self._ahead = {s: c for s, c in self._ahead.items() if c.sequence > core.high}
         for vote in due:

@@ -1,8 +1,10 @@
 """The state and effect helpers that all components of a replica share.
 
-Components reach each other through a ``Core``. While an event is handled, ``out`` collects the
-effects in the order in which the host must carry them out. A protocol subclasses ``Core`` and
-implements its abstract hooks.
+Components, such as ``checkpoints`` and ``catch_up``, reach each other through a ``Core``. They send
+and write nothing themselves. While an event is handled, ``out`` collects the effects in the order
+in which the host must carry them out, so ``persist`` before ``broadcast`` means that the record is
+durable before the message leaves. A protocol subclasses ``Core`` and implements its abstract hooks.
+Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from __future__ import annotations
@@ -64,9 +66,11 @@ REPORTS_KEPT: Final = 1024
 
 
 class Core(StateFlags, ABC):
-    """Shared state of one replica. The watermarks h and H are ``stable`` and ``high``.
+    """Shared state of one replica.
 
-    The flags, such as ``active``, and the permissions in ``may`` are explained in ``states``.
+    Only the sequence numbers above ``stable`` (the last stable checkpoint, PBFT's low watermark h)
+    and up to ``high`` (the high watermark H) may be in progress. The flags, such as ``active``, and
+    the permissions in ``may`` are explained in ``states``.
     """
 
     requests: Requests
@@ -221,13 +225,16 @@ class Core(StateFlags, ABC):
         self.votes = self.position >= 0
 
     def erase_keys(self, past: Iterable[Committee]) -> None:
-        """Erase retired keys of ``past`` epochs (rule 29). Unused keys stay, even older ones,
-        because the changes that introduce them may execute in any order."""
-        served = [each.public_key(self.id) for each in past if self.id in each]
+        """Erase the keys that this replica used in ``past`` epochs and has retired (rule 29).
+
+        Keys that were never used stay, even older ones, because the changes that introduce them may
+        execute in any order.
+        """
+        used_keys = [old.public_key(self.id) for old in past if self.id in old]
         self._own_keys = tuple(
             key
             for key in self._own_keys
-            if key.public_key not in served or self.committee.holds(self.id, key.public_key)
+            if key.public_key not in used_keys or self.committee.holds(self.id, key.public_key)
         )
 
     # -- cryptography -----------------------------------------------------------------
@@ -257,6 +264,8 @@ class Core(StateFlags, ABC):
     def authentic(self, message: Message) -> bool:
         """Whether a committee member's message carries its valid signature, in this epoch."""
         key = self._keys.get(message.sender)
+        # Chain and epoch are signed too, so a vote can't be replayed on another chain, or to a
+        # later committee.
         if key is None or message.epoch != self.committee.epoch or message.chain != self.chain:
             return False
         self._verifications += 1

@@ -1,4 +1,9 @@
-"""Execution of decided batches: one at a time, strictly in order (rule 6)."""
+"""Execution of decided batches: one at a time, strictly in order (rule 6).
+
+The replica has no ledger. It hands each batch to its validator with the effect ``Deliver``, and
+gets the event ``Executed`` back. Replicas reach equal states only if all execute in the same order,
+so a batch that was decided early waits for its predecessors.
+"""
 
 from __future__ import annotations
 
@@ -46,5 +51,6 @@ class Execution:
         core.pool.remove(batch.requests)
         core.pacer.executed(len(batch.requests), core.now_us)
         core.catch_up.feed.executed()
+        # A replica that is fetching the blocks after a state transfer can now ask for more.
         core.transfer.due |= core.transfer.backlog is not None
         return batch

@@ -1,8 +1,9 @@
 """A buffer for agreement messages that arrive early, with a limit per sender.
 
-A vote may overtake what it votes for, and a faster replica may be ahead of this one. One sender's
-flood never displaces another's message, and the first valid message of a sender for one (type,
-view, sequence) stays (rule 32). Excess messages are dropped, and resent after a STATUS.
+A vote may overtake what it votes for, and a faster replica may be ahead of this one. Because the
+limit is per sender, one sender's flood never displaces another's message. The first valid message
+of a sender for one (type, view, sequence) stays (rule 32). Excess messages are dropped; peers
+resend them once this replica reports them missing.
 """
 
 from __future__ import annotations
@@ -53,7 +54,10 @@ class FutureMessages(Generic[M]):
         self._kept.clear()
 
     def pick(self, is_early: Callable[[M], bool], is_due: Callable[[M], bool]) -> list[M]:
-        """Remove the messages that fail ``is_early``, and return those that pass ``is_due``."""
+        """Remove all messages that are no longer early, and return those of them that are due.
+
+        The other removed messages are obsolete.
+        """
         self._peak = self.peak
         due: list[M] = []
         for sender in sorted(self._kept):

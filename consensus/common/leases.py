@@ -1,8 +1,9 @@
 """Leases: the history that a validator retains for nodes that are fetching it (rule 22).
 
-Fetching a state can take longer than any fixed number of checkpoints lasts. So a node leases the
-checkpoint that it asks about, for as long as it keeps asking. A node has only one lease, which
-bounds what a Byzantine node can make a validator retain.
+A validator normally keeps only its last few checkpoints, and fetching a large state may take so
+long that the state would be gone before the end. So a node *leases* the checkpoint that it asks
+about, for as long as it keeps asking. A node has only one lease, which bounds what a Byzantine node
+can make a validator retain.
 """
 
 from __future__ import annotations

@@ -1,9 +1,13 @@
 """Changes of the committee, and messages across epochs (rules 27 to 29).
 
-A change ordered at c takes effect after B, the least multiple of K that is at least c + L - 1. Up
-to B the old committee decides; without traffic it fills the slots with null batches. Once
-CHECKPOINT(B) is stable, the epoch ends, and the new committee starts in view 0 with h = B and an
-empty log.
+An *epoch* is the period in which one committee (set of validators) is in force. A change is an
+ordinary transaction, but it can't take effect at once: when its block is executed, the old
+committee may already be voting on a whole window of later slots. So the epoch ends at the first
+checkpoint that covers all those slots, the *boundary*.
+
+Up to the boundary the old committee decides; without traffic it fills the slots with null (empty)
+batches. Its quorum then signs that checkpoint, which names the new committee and so proves it to
+anyone who knows the old one. The new committee starts there, in view 0 with an empty log.
 """
 
 from __future__ import annotations
@@ -49,6 +53,7 @@ class Membership:
         self.scheduled: ScheduledChange | None = None
         """The committee change that is ordered but not yet in force."""
         self._coming: Committee | None = None
+        """The committee that ``scheduled`` will put in force."""
         self._unchanged = core.committee
         """The cached result of ``_presumed``."""
         self.early: dict[NodeId, dict[Digest, Message]] = {}
@@ -102,7 +107,8 @@ class Membership:
         self.newcomers.send_proof(old)
         core.epoch_entered()
         self.replay_early()
-        # Blocks have overtaken a state transfer, which would keep this replica from voting.
+        # If executed blocks have overtaken a state transfer, end it now: it keeps this replica from
+        # voting.
         if core.transferring and core.quick_handover:
             core.transfer.due = True
 
@@ -163,6 +169,7 @@ class Membership:
             core.reject("not-a-member")
 
     def _keep_early(self, message: Message) -> None:
+        """Buffer a message of the next epoch, which faster peers have already entered."""
         if self._coming is None and not self.core.quick_handover:
             return
         coming = self._coming or self._presumed()
@@ -235,6 +242,7 @@ class Membership:
 
     def on_state_proof(self, message: StateProof) -> None:
         """Learn committees and the newest stable checkpoint from a proof."""
+        # Each checkpoint is verified with the committee that the one before it has proven.
         core = self.core
         for certified in message.states[: core.limits.epochs_per_proof + 1]:
             if certified.sequence <= core.stable:

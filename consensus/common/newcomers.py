@@ -1,11 +1,12 @@
-"""Sends a future member the end of the epoch unasked, so that it can vote at once (rule 28).
+"""Sends a future member the last blocks of the epoch unasked, so that it can vote at once.
 
-A non-member asks for blocks only once per status interval, and the null blocks that end an epoch
-take far less. So the newcomer would enter its epoch late, when a quorum may already need its vote.
-All that it is sent here is self-certifying, and a loss is repaired once its STATUS stands still.
+A non-member asks for blocks only once per status interval, and the empty blocks that end an epoch
+(one committee's term) take far less time. So the *newcomer* would enter its epoch late, when a
+quorum may already need its vote (rule 28). Everything that is sent here comes with its proof. A
+loss is repaired once the newcomer's STATUS messages show no progress.
 
-The votes of the new epoch queue behind these blocks on a narrow link. So the answers to the
-newcomer's own requests (``block_feed``) and the blocks sent here don't repeat each other.
+On a narrow link, the votes of the new epoch queue behind these blocks. So care is taken that no
+block is sent both here and in answer to the newcomer's own requests (``block_feed``).
 """
 
 from __future__ import annotations

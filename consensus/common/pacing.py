@@ -4,6 +4,9 @@ A full block can take longer to send or execute than the time-outs allow. Under 
 leader would propose such blocks and be replaced, although none is faulty. So a leader limits the
 requests that it has in flight to what recent blocks have shown to fit. The backlog then waits in
 the pool, where it delays no vote. There is no limit until blocks are slow or the leader changes.
+
+The *load* of a block is the number of requests that were in flight (proposed but not executed) with
+it. Slowness that smaller blocks can't cure, such as distance or lost messages, must set no limit.
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ class Pacer:
         self._took_us = self.executed_us = 0
         """The latency of the last measured block, and the time of the last execution."""
         self._excused = 0
+        """How many more slow blocks are put down to lost messages, and so ignored."""
         self._latency_us = 0
         """The estimated network latency of a block: the time that no smaller batch could save."""
         self._first_slow: tuple[int, int, int] | None = None
@@ -95,14 +99,18 @@ class Pacer:
         self._took_us = took_us
         self._update_latency(load, took_us)
         target_us = self.target_us
+        # The load that would have taken just the target time, if time is proportional to load.
         fitting = 7 * load * target_us // (8 * took_us)  # an eighth is left as margin
         if took_us <= target_us:
             self._first_slow = None
             self._excused = max(0, self._excused - 1)
-            kept = 2 * self.limit if 4 * took_us <= target_us else self.limit
-            self.limit = min(self._max, max(kept, fitting))
+            # A block that took at most a quarter of the target doubles the limit.
+            floor = 2 * self.limit if 4 * took_us <= target_us else self.limit
+            self.limit = min(self._max, max(floor, fitting))
             return
         # Blocks that one stall delayed end together, so each takes less time than the one before.
+        # Lower the limit only for a large load, or if this block began after the first slow one
+        # had ended, or took even longer.
         first = self._first_slow = self._first_slow or (load, took_us, now_us)
         if load >= LARGE_LOAD or began_us >= first[2] or took_us > first[1]:
             self.limit = min(self._max, max(MIN_IN_FLIGHT, min(fitting, 3 * load // 4)))
@@ -110,6 +118,7 @@ class Pacer:
     def _update_latency(self, load: int, took_us: int) -> None:
         """Estimate the network's own latency from blocks whose duration isn't due to load."""
         first = self._first_slow
+        # With a quarter of the load, the block still took three quarters of the time.
         unaffected = first is not None and 4 * load <= first[0] and 4 * took_us >= 3 * first[1]
         is_tiny = load == 1 or max(load, self.limit) <= MIN_IN_FLIGHT
         if is_tiny or unaffected or took_us < self._latency_us:

@@ -1,7 +1,8 @@
-"""Booting from the disk (rules 23, 24 and 26).
+"""Rebuilds a replica from its disk after a restart (rules 23, 24 and 26).
 
-The vote log is replayed in order and the votes that it implies are signed again. They equal the
-votes before the crash, so a replica never contradicts itself.
+The disk has the executed blocks and the *vote log*, in which the replica recorded each promise
+before it sent it. The log is replayed in order and the votes that it implies are signed again. They
+equal the votes before the crash, so a replica never contradicts itself.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ class Recovery(ABC):
             self._apply(record, states)
         if core.halted or not self._verify_replayed_state(states):
             return
-        behind = base is not None and base.sequence > core.stable
+        log_is_behind = base is not None and base.sequence > core.stable
         if base is not None and base.sequence >= core.stable:
             self._start_from(base, event.epochs)
         self._restore_configuration(blocks)
@@ -68,7 +69,7 @@ class Recovery(ABC):
         if certified is not None:
             core.checkpoints.adopt_state(certified)  # blocks or the state itself may be lost (25)
         self.resume()
-        if behind:  # log the newer checkpoint before any record that depends on it
+        if log_is_behind:  # log the newer checkpoint before any record that depends on it
             core.out.append(Compact(tuple(core.checkpoints.live_records())))
         core.catch_up.watch()
         if event.log or blocks:
@@ -90,6 +91,7 @@ class Recovery(ABC):
                 core.muted = record.reason
             case CheckpointRecord():
                 state = states.get(record.checkpoint.sequence)
+                # Asking the sign guard records the vote there, so that no other one is signed.
                 if record.checkpoint.sequence > core.stable:
                     core.guard.allows(record.checkpoint)
                 if record.checkpoint.sequence > core.stable and state is not None:

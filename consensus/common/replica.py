@@ -1,4 +1,9 @@
-"""Base class of replicas: dispatches each event to a component and returns the effects."""
+"""Base class of replicas: dispatches each event to a component and returns the effects.
+
+PBFT and QBFT build on it. Users who write a variant of a protocol override its hooks:
+``before_signing``, ``before_replying``, ``counts_vote`` and ``accepts_certificate``. Rule numbers
+are those of ``consensus/pbft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +44,7 @@ def check_parameters(parameters: Parameters) -> None:
     """Raise ``ConfigurationError`` for parameters with which no protocol can work."""
     if parameters.checkpoint_interval < 1:
         raise ConfigurationError("checkpoint_interval must be at least 1")
+    # With a smaller window, proposals would stall while each checkpoint collects its votes.
     if parameters.window < 2 * parameters.checkpoint_interval:
         raise ConfigurationError(
             f"window ({parameters.window}) must be at least twice checkpoint_interval "
@@ -156,6 +162,7 @@ class Replica(ABC):
             return None
         # Within this time, each member has had its turn to answer a peer that lags.
         period_us = IDLE_INTERVALS * core.parameters.status_interval_us
+        # The factor is n / IDLE_INTERVALS, rounded up.
         period_us *= -(-core.committee.n // IDLE_INTERVALS)
         timers = {STATUS: status_us}
         # A time-out that keeps doubling soon gives so few expiries that they are simulated.

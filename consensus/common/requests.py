@@ -1,4 +1,9 @@
-"""Admission of client requests and their forwarding to the primary (rules 3 and 21)."""
+"""Admits clients' requests to the pool, and forwards them to the primary (rules 3 and 21).
+
+A backup that holds a request starts a deadline for it, and votes to replace the primary if the
+deadline passes. A client may have sent the request to that backup alone. So the backup forwards it,
+and a working primary is not blamed for a request that it never got.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +28,11 @@ class Requests:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self._forwarded: dict[Digest, int] = {}
+        """When each recently forwarded request was sent, oldest first."""
         self._repeated: set[Digest] = set()
         """The unproposed requests that ``forward_waiting`` has already sent in this view."""
         self._next_spare_us = 0
+        """Under a backlog, when a request that isn't its client's oldest may next be forwarded."""
         self._due_us: int | None = None
         """When the timer that forwards waiting requests expires; None if it is not armed."""
 
@@ -144,6 +151,7 @@ class Requests:
 
     def is_authentic(self, request: Request) -> bool:
         """Whether the request is within limits and signed by the keys that it carries (rule 3)."""
+        # A request always names epoch 0, so that it stays valid when the committee changes.
         if request.chain != self.core.chain or request.epoch != 0:
             return False
         if not request_is_bounded(request):

@@ -1,8 +1,9 @@
 """Spreads the requests of a replica that catches up over the other members (rule 22).
 
+A *source* is a member that is asked for data, and a *path* names one piece of a state or one block.
 A distant source needs many open requests to fill its link, and a narrow link only a few. As in TCP
-Vegas, their number grows while a source's answers take about as long as its fastest one, and
-shrinks once they wait in a queue.
+Vegas, their number (the *depth*) grows while a source's answers take about as long as its fastest
+one, and shrinks once they wait in a queue.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ class Sources:
     def able(self) -> list[NodeId]:
         """The members worth asking: all that sent no bad piece and may have the state."""
         members = self.core.configurations.newest.others(self.core.id)
-        return [it for it in members if it not in self.refused and it not in self.without]
+        return [peer for peer in members if peer not in self.refused and peer not in self.without]
 
     def ask(self, sequence: Sequence, paths: Iterable[str]) -> None:
         """Request each piece or block in ``paths`` not yet pending, until all members are busy."""
@@ -60,11 +61,12 @@ class Sources:
             free = [source for source in able if load[source] < self._depth(source)]
             if not free:
                 return
-            before = self.asked.setdefault(path, {})
-            free = [source for source in free if source not in before] or free
+            asked_at_us = self.asked.setdefault(path, {})
+            # For a repeated request, prefer a member that has not been asked for this path yet.
+            free = [source for source in free if source not in asked_at_us] or free
             self._turn += 1
             source = self.open[path] = free[self._turn % len(free)]
-            before[source] = core.now_us
+            asked_at_us[source] = core.now_us
             load[source] += 1
             self.send(source, sequence, path)
 

@@ -1,11 +1,11 @@
 """State transfer: fetching a stable state instead of executing the blocks before it (rule 22).
 
-If a replica lags by more than a window, no other one has the blocks that it lacks. f+1 matching
-CHECKPOINTs show that a later state exists, and a quorum (STATE-PROOF) that it is stable. The
-replica fetches the state in pieces from several members at once. The ``StateStore`` checks each
-piece against the signed digest; a member that sent a wrong one isn't asked again. Once all pieces
-and Q CHECKPOINTs are there, the validator installs the state in one step with reply table and
-epoch. Meanwhile this replica votes on nothing.
+Old blocks are pruned, so a replica that lags by more than a window can't count on getting them. f+1
+matching CHECKPOINTs include an honest one, and so show that a later state exists. A quorum of them
+shows that it is stable. The replica fetches that state, its *target*, in pieces from several
+members at once. The ``StateStore`` checks each piece against the signed digest, so no member need
+be trusted; one that sent a wrong piece isn't asked again. Once all pieces and the quorum are there,
+the validator installs the state in one step. Meanwhile this replica votes on nothing.
 
 The chain grows during the transfer. So the sources retain the target and the blocks after it
 (``leases``), and the replica executes these blocks once it has the state (``backlog``).
@@ -103,18 +103,20 @@ class StateTransfer:
             return
         if not self.is_far(sequence):
             return
-        found = Target(sequence, digest, proof, state)
+        offered = Target(sequence, digest, proof, state)
         if self.target is None:
-            self._aim(found)
+            self._aim(offered)
         elif (sequence, digest) == (self.target.sequence, self.target.digest):
-            self._learn(found)
+            self._learn(offered)
+        # Don't switch to each newer state, or the transfer might never finish on a busy chain. Keep
+        # the best one as a fallback: a proven one before an unproven one, then the newest.
         elif sequence > self.target.sequence:
             later = self._later
             if later is None or (bool(proof), sequence) >= (bool(later.proof), later.sequence):
-                self._later = found
+                self._later = offered
             self.due = True
         elif proof and not self.target.proof and self._later is None:
-            self._later = found  # the target may never become stable
+            self._later = offered  # the target may never become stable
 
     def _aim(self, target: Target) -> None:
         """Start fetching a state, or switch to another; pieces that both share are kept."""
@@ -190,6 +192,8 @@ class StateTransfer:
             return
         if message.sender not in sources.asked.get(message.path, ()):
             return
+        # A valid piece needs no signature, as its hash proves it. But a member is blamed for a
+        # wrong piece only if it has signed it.
         if len(message.piece) <= MAX_PIECE_BYTES and self._take(message.path, message.piece):
             sources.answered(message.path, message.sender)
             self._pieces += 1
@@ -253,12 +257,14 @@ class StateTransfer:
             self._announced = self._pieces
             core.milestone("state-pieces-fetched", core.view, target.sequence)
         # With at most f possible sources left, all of them may be Byzantine and stalling.
-        lone = len(sources.able) < core.configurations.newest.weak_quorum
+        has_few_sources = len(sources.able) < core.configurations.newest.weak_quorum
         if not sources.able:
             sources.clear()  # no source is left: try all of them again
         # The wait grows with each restart, until it exceeds the round trip.
         is_stalled = sources.quiet > 1 + self._restarts
-        if later is not None and (lone or is_stalled or (later.proof and not target.proof)):
+        if later is not None and (
+            has_few_sources or is_stalled or (later.proof and not target.proof)
+        ):
             self._aim(later)
 
     # -- finishing ---------------------------------------------------------------------

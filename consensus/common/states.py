@@ -11,7 +11,7 @@ The view (``active``). QBFT enters a round as soon as it leaves the last, so it 
     pending -> active       it accepts a NEW-VIEW (rule 15)           CurrentView.enter
     pending -> active       an epoch begins (rule 27)                 CurrentView.enter_epoch
 
-The seat (``votes``)::
+Membership of the committee (``votes``)::
 
     member <-> follower     a committee lists its key, or not (29)    Core.set_committee
 

@@ -1,10 +1,11 @@
 """Turns a validator's client requests into batches for Raft or an external protocol.
 
-The leader submits at once; if an external protocol names no leader, every node does. The protocol
-may lose a batch, so any node submits again when its oldest request has waited for a request
-time-out, and then less and less often: a protocol that keeps all batches must order each copy. With
-``undecided`` set, such a protocol gets the same batch again instead of a copy. A request that is
-ordered twice is executed once, as the ledger ignores the repetition.
+An *external* protocol runs in another process, and orders whatever batches it is given. The leader
+submits at once; if the protocol names no leader, every node does. The protocol may lose a batch, so
+any node submits again when its oldest request has waited for a request time-out. Retries then
+become rarer, because a protocol that loses nothing has to order every copy; with ``undecided`` set,
+it gets the same batch again instead of a copy. A request that is ordered twice is executed once, as
+the ledger ignores the repetition.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ class Submitter:
         self._parameters: Final = environment.parameters
         self._submit: Final = submit
         self.offset_us = 0
-        """Added to block times, so that the two copies of a twin node make different batches."""
+        """Added to block times, so that *twins* (two copies of one validator, which model a
+        Byzantine one) make different batches."""
         self.max_retry_gap = MAX_RETRY_GAP
         self.undecided: dict[Digest, Batch] | None = None
         """The one batch that each waiting request is in, by the request's digest; validators may
@@ -92,6 +94,7 @@ class Submitter:
             self._overdue = 0
             return effects
         self._overdue += 1
+        # Retry after 1, 2, 4, … time-outs, and then after every ``max_retry_gap``.
         is_due = self._overdue.bit_count() == 1 or self._overdue % self.max_retry_gap == 0
         return effects + (self.retry(now_us) if is_due else self.forward())
 
@@ -133,18 +136,19 @@ class Submitter:
         """Batches that cover ``requests``: existing undecided ones, and a new one for the rest."""
         undecided, batches = self.undecided, []
         if undecided:
-            earlier = filter(None, (undecided.get(it.digest_bytes) for it in requests))
+            earlier = filter(None, (undecided.get(r.digest_bytes) for r in requests))
             batches = list({batch.digest: batch for batch in earlier}.values())
-            requests = tuple(it for it in requests if it.digest_bytes not in undecided)
+            requests = tuple(r for r in requests if r.digest_bytes not in undecided)
         for batch in batches:
             self._pool.mark_selected(batch.requests)
         if requests:
             batches.append(Batch(max(0, now_us) + self.offset_us, requests, self._env.id))
             if undecided is not None:
-                undecided.update((it.digest_bytes, batches[-1]) for it in requests)
+                undecided.update((r.digest_bytes, batches[-1]) for r in requests)
         return batches
 
     def _watch(self) -> list[Effect]:
+        """Start the resubmit timer for the requests that wait now, unless it is running."""
         if self._watched or not self._pool.oldest():
             return []
         self._watched = dict(self._pool.oldest())

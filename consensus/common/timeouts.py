@@ -7,13 +7,20 @@ from typing import Final
 from consensus.protocol import Parameters
 
 BLOCK_TIMES: Final = 4
-"""Minimum time-out, in block times. A block takes two rounds of votes; a request needs two more
-message delays, a new view three. The rest is margin."""
+"""The shortest workable time-out, as a multiple of the time that a block takes.
+
+A block takes two rounds of votes. A request needs two more message delays, and a new view three.
+The rest is margin.
+"""
 MAX_DOUBLINGS: Final = 40
 """Cap on time-out doublings, only to keep integers small: 2 s would become 70,000 years."""
 CROWD: Final = 8
-"""A primary that serves this many other clients in a time-out, while as many wait, counts as busy
-and not faulty. Each client counts once, so an ignored client's deadline still expires."""
+"""The number of clients that tells a busy primary from a faulty one.
+
+If more clients than this wait, and this many others were served within a time-out, an overdue
+request gets more time. Each served client counts once, so an ignored client's deadline still
+expires.
+"""
 
 
 def least_us(parameters: Parameters, block_us: int) -> int:

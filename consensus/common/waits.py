@@ -1,4 +1,8 @@
-"""The types that distinguish an idle or halted replica from a blocked one in stall reports."""
+"""Marker types for the text in which a replica says what it is waiting for.
+
+When a run stalls, its report asks each replica's ``waits_for``. A plain ``str`` means that the
+replica is blocked; these subclasses mark one that is merely idle, or has halted.
+"""
 
 
 class Idle(str):

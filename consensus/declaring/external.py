@@ -1,5 +1,8 @@
 """The name, declaration and message types of a protocol that runs in another process.
 
+Such an *external* protocol is a user's program, which exchanges JSON with the simulator. It orders
+*tokens*, short strings that stand for batches of requests, and its messages travel as ``Packet``.
+
 The name is ``exec:COMMAND`` until the command has answered the ``hello`` handshake. The answer then
 becomes part of the name, as in ``exec+crash+ordered+5000000us:COMMAND``, so a reader of a stored
 scenario or run gets the declaration without starting anything.
@@ -44,6 +47,7 @@ _NAME: Final = re.compile(
     r"(?:\+([0-9]+f(?:[+-][0-9]+)?))?(\+diskless)?)?:(.*)",
     re.DOTALL,
 )
+"""Its groups: fault model, links, progress bound, resilience, ``+diskless``, command."""
 
 
 class Packet(Message, frozen=True, dict=True, tag="packet"):
@@ -168,8 +172,8 @@ class DiskRecord(msgspec.Struct, frozen=True, tag="external"):
 
 def command_of(name: str) -> str | None:
     """The command in a protocol name; None unless the protocol is external."""
-    found = _NAME.fullmatch(name)
-    return None if found is None else found[6]
+    match = _NAME.fullmatch(name)
+    return None if match is None else match[6]
 
 
 def name_of(
@@ -198,15 +202,15 @@ class HostedDeclaration(OpaqueDeclaration, frozen=True, kw_only=True, dict=True)
 @cache
 def declaration_in(name: str) -> Declaration | None:
     """The declaration stored in an external protocol's name; None if the name has none."""
-    found = _NAME.fullmatch(name)
-    if found is None or found[1] is None:
+    match = _NAME.fullmatch(name)
+    if match is None or match[1] is None:
         return None
     return HostedDeclaration(
-        fault_model="crash" if found[1] == "crash" else "byzantine",
-        links="ordered" if found[2] == "ordered" else "datagram",
-        progress_us=int(found[3] or 0),
-        resilience=found[4] or "",
-        has_disk=not found[5],
+        fault_model="crash" if match[1] == "crash" else "byzantine",
+        links="ordered" if match[2] == "ordered" else "datagram",
+        progress_us=int(match[3] or 0),
+        resilience=match[4] or "",
+        has_disk=not match[5],
         others=(Packet,),
         log_record=DiskRecord,
     )

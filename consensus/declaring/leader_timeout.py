@@ -1,4 +1,7 @@
-"""The time that validators give a leader, and whether links or disks are too slow for it."""
+"""The time that validators give a leader, and whether links or disks are too slow for it.
+
+If a single vote takes longer than this time-out, validators replace leaders that work correctly.
+"""
 
 from __future__ import annotations
 

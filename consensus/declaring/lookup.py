@@ -58,8 +58,11 @@ _import_guard: Callable[..., Any] = operator.call
 
 
 def guard_imports(guard: Callable[..., Any]) -> None:
-    """Import users' modules by ``guard(function, name, kind)``. A guard needs signals and streams,
-    which this package must not use."""
+    """Route imports of users' modules through ``guard(function, name, kind)``.
+
+    The caller supplies the guard, because it needs signals and streams, which this package must not
+    use.
+    """
     global _import_guard  # noqa: PLW0603
     _import_guard = guard
 
@@ -117,8 +120,10 @@ def has_own_leader_rule(declared: Declaration) -> bool:
 
 
 def follows_own_order(declared: Declaration) -> bool:
-    """Whether a variant opted in to its own order of leaders. A model that assumes the usual
-    rotation doesn't hold for it, since such an order may repeat or skip validators."""
+    """Whether a variant has its own order of leaders, and has set ``follows_leader``.
+
+    Such an order may repeat or skip validators, so predictions that assume a rotation don't hold.
+    """
     return declared.follows_leader and has_own_leader_rule(declared)
 
 
@@ -202,15 +207,16 @@ def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
 
 
 def _resolved(name: str, kind: str) -> Any:
+    """Import ``module:Name`` and return that object; errors call it a ``kind``."""
     module, _, path = name.partition(":")
     try:
-        found: Any = import_module(module)
+        target: Any = import_module(module)
         for attribute in path.split("."):
-            found = getattr(found, attribute)
+            target = getattr(target, attribute)
     except Exception as error:  # the module's own code runs here, and may raise anything
         reason = f"{error}{_clash_hint(error)}"
         raise ConfigurationError(f"can't import the {kind} {name}: {reason}") from error
-    return found
+    return target
 
 
 def _clash_hint(error: Exception) -> str:

@@ -1,4 +1,7 @@
-"""The declaration that Raft and external protocols share: elected leaders, and no signed votes."""
+"""The declaration that Raft and external protocols share: elected leaders, and no signed votes.
+
+These protocols are *opaque*: the checks can't read their messages, and judge only their decisions.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,10 @@
-"""Finds out which order of leaders a variant of PBFT or QBFT really has.
+"""Finds out which order of leaders a user's variant of PBFT or QBFT really has.
 
 ``Declaration.leader`` may only describe a variant, whose own code then implements the order. So the
 two can disagree: a variant of QBFT may leave the field at its default, which is PBFT's rule, and
-another may declare an order that it never implements. The checks would blame such a variant for
-following the shipped order, so a replica is asked whom it takes for the leader.
+another may declare an order that it never implements. The checks would then blame the variant for
+following the built-in (*shipped*) order. So a sample replica is built, and asked who leads each
+view.
 """
 
 from __future__ import annotations
@@ -38,6 +39,7 @@ def rule_in_force(
 
 @lru_cache(maxsize=64)
 def _leads_as(rule: LeaderRule, factory: Callable[[Environment], Any], tuning: Any) -> bool:
+    """Whether a replica from ``factory`` names the same leaders as ``rule`` in the sample views."""
     scheme = FastScheme()
     signers = [scheme.signer(id_.encode()) for id_ in SAMPLE_IDS]
     committee = Committee(0, map(Member, SAMPLE_IDS, (signer.public_key for signer in signers)))

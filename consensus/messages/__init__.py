@@ -131,7 +131,8 @@ MESSAGE_TYPES: Final[tuple[type[Message], ...]] = (
     FetchBalance,
     BalanceProof,
 )
-"""All built-in message types. Their index seeds random network draws: append, never insert."""
+"""All built-in message types. Append new ones, never insert: a type's index seeds the simulated
+network's random choices, so a shift would change recorded runs."""
 
 SHARED: Final[tuple[type[Message], ...]] = tuple(
     kind for kind in MESSAGE_TYPES if kind.__module__ != "consensus.messages.agreement"

@@ -1,4 +1,8 @@
-"""PBFT's own messages: normal case and view change."""
+"""PBFT's own messages: normal case and view change.
+
+The letters are those of Castro and Liskov's paper and of ``consensus/pbft/README.md``, which also
+has the numbered rules. In every message, ``body`` returns the fields that the signature covers.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,8 @@ class Commit(Vote, frozen=True, dict=True, tag="commit"):
 
 
 class PreparedCertificate(msgspec.Struct, frozen=True, dict=True):
-    """Proof of prepared(v, n, d): the PRE-PREPARE and Q-1 matching PREPAREs (rule 4)."""
+    """Proof that a batch was prepared: its PRE-PREPARE, and matching PREPAREs that complete a
+    quorum with it (rule 4)."""
 
     pre_prepare: PrePrepare
     prepares: tuple[Prepare, ...]
@@ -66,8 +71,8 @@ class CommitCertificate(Certificate, frozen=True, dict=True):
 class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
     """A replica's request to move to ``view``, with its prepared state (rules 12 and 13).
 
-    ``stable`` is h, ``checkpoints`` C (its proof, empty at h = 0), ``prepared`` P in order
-    of sequence.
+    ``stable`` is its last stable checkpoint (h), and ``checkpoints`` the proof of that (C; empty at
+    genesis). ``prepared`` has its certificates above that checkpoint (P), in order of sequence.
     """
 
     TYPE: ClassVar[str] = "view-change"
@@ -80,7 +85,7 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
 
     @property
     def uncovered(self) -> str:
-        return uncovered_in(held.pre_prepare for held in self.prepared)
+        return uncovered_in(certificate.pre_prepare for certificate in self.prepared)
 
     def body(self) -> tuple[Any, ...]:
         return (
@@ -104,8 +109,9 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
 class NewView(Message, frozen=True, dict=True, tag="new-view"):
     """The new primary's announcement that ``view`` starts (rule 14).
 
-    ``view_changes`` is V as (sender, message digest) in order of sender; ``pre_prepares`` is
-    O, individually signed headers in order of sequence.
+    ``view_changes`` names a quorum of VIEW-CHANGEs (V), each as (sender, message digest), in order
+    of sender. ``pre_prepares`` are the proposals that follow from them (O), in order of sequence.
+    Each is signed on its own, and has no batch attached.
     """
 
     TYPE: ClassVar[str] = "new-view"

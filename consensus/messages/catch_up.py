@@ -1,4 +1,9 @@
-"""Messages for catching up: STATUS, fetch requests and their responses."""
+"""Messages for catching up: STATUS, fetch requests and their responses.
+
+A replica reports its progress in a STATUS, and peers send what it lacks: votes, decided batches, or
+a whole state in pieces. Each response can be verified without trusting its sender. Rule numbers are
+those of ``consensus/pbft/README.md``.
+"""
 
 from __future__ import annotations
 

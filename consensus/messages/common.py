@@ -1,4 +1,9 @@
-"""Types that all protocols share: requests, batches, votes, certificates, checkpoints, replies."""
+"""Types that all protocols share: requests, batches, votes, certificates, checkpoints, replies.
+
+A *slot* is a sequence number, for which the validators agree on one batch of requests. An *epoch*
+is the period in which one set of validators is in force. *Faults* are the failures that a scenario
+injects, which select messages by type. Rule numbers are those of ``consensus/pbft/README.md``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Light observers' queries and the responses: headers, receipts and balances (rule 29)."""
+"""Light observers' queries and the responses: headers, receipts and balances (PBFT rule 29).
+
+A *light observer* keeps no ledger. It asks validators for single facts, each with a Merkle proof
+that leads to a block header, and from there to a checkpoint that a quorum has signed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""PBFT's retransmission of votes, proposals and view-change messages (rules 16 and 17)."""
+"""PBFT's retransmission of votes, proposals and view-change messages (rules 16 and 17).
+
+Messages get lost, and none is acknowledged. Instead, replicas regularly report in a STATUS what
+they hold, and peers resend what is missing. ``before`` and ``now`` are a peer's last two reports. A
+message that only ``now`` lacks is probably still on its way, so votes are resent only if both lack
+them. ``consensus.common.catch_up`` sends the STATUS and resends decided blocks.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +22,11 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
     core: Core
 
     def agrees(self) -> bool:
+        """Whether agreement is under way on a slot that is not executed yet."""
         return max(self.core.slots, default=0) > self.core.executed
 
     def view_changes(self) -> int:
+        """A bit mask of the members whose VIEW-CHANGE for the pending view, or later, is here."""
         core = self.core
         if core.active:
             return 0
@@ -26,6 +34,7 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:
+        """The proposal and the votes that this replica holds for each unexecuted slot."""
         if not self.core.active:
             return ()
         return tuple(
@@ -69,12 +78,16 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         """Resend the NEW-VIEW, or this replica's VIEW-CHANGE, to a peer that lacks it."""
         core = self.core
         if core.active:
+            # The pairs order a replica's progress: waiting for view v comes before being active in
+            # it.
             late = (now.view, now.active) < (core.view, True)
             was_late = (before.view, before.active) < (core.view, True)
             began = core.current_view.began
             if late and was_late and began is not None and self.is_my_turn(now):
                 core.send(now.sender, began.new_view)
             return
+        # This replica is changing views too. It relays NEW-VIEWs that it is still checking, and
+        # repeats its own VIEW-CHANGE unless the peer has confirmed it.
         for entry in core.entrance.entries.values():
             if not now.active and now.view == entry.new_view.view:
                 core.send(now.sender, entry.new_view)
@@ -94,14 +107,14 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
         if now.executed >= max(core.slots, default=0):
             return
         empty = SlotStatus(0, False, b"", b"")
-        then = {slot.sequence: slot for slot in before.slots}
-        has = {slot.sequence: slot for slot in now.slots}
+        held_before = {slot.sequence: slot for slot in before.slots}
+        held_now = {slot.sequence: slot for slot in now.slots}
         first = now.executed + 1
         last = min(now.stable + core.parameters.window, core.high)
         for sequence, slot in core.slots.items():
             if not first <= sequence <= last:
                 continue
-            old, new = then.get(sequence, empty), has.get(sequence, empty)
+            old, new = held_before.get(sequence, empty), held_now.get(sequence, empty)
             proposal = slot.pre_prepare
             if proposal is not None and proposal.sender == core.id:
                 had_it = old.has_pre_prepare or new.has_pre_prepare

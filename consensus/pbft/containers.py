@@ -1,4 +1,8 @@
-"""The bounds of PBFT's own containers; see ``consensus.common.self_checks.containers``."""
+"""The limits on what PBFT's own tables may hold, so that no peer can exhaust a replica's memory.
+
+The check ``bounded-memory`` tests them during runs. Each ``Bound`` gives some tables by name, their
+limit in words, and a predicate on a table. See ``consensus.common.self_checks.containers``.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +35,15 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
         "only later views and windows",
         lambda t: (
             not core.active
-            or all(it.epoch == epoch and it.slot() > (core.view, core.high) for it in inner(t))
+            or all(
+                vote.epoch == epoch and vote.slot() > (core.view, core.high) for vote in inner(t)
+            )
         ),
     )
     yield Bound(
         {"views.received": core.views.received},
         "no other member's request for a view that was entered",
-        lambda t: all(is_pending(it) for sender, it in t.items() if sender != core.id),
+        lambda t: all(is_pending(change) for sender, change in t.items() if sender != core.id),
     )
     yield Bound(
         {"entrance.entries": core.entrance.entries},

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 GUARDED: Final = frozenset(
     {"pre-prepare", "prepare", "commit", "checkpoint", "view-change", "new-view"}
 )
+"""The types of message of which a replica must never sign two conflicting versions."""
 
 
 class SignGuard(sign_guard.SignGuard):
@@ -54,7 +55,8 @@ class Core(common.Core):
     def __init__(self, environment: Environment) -> None:
         super().__init__(environment, SignGuard(), KINDS)
         self.slot_view: View = 0
-        """The last view entered: votes in ``slots`` are of this view."""
+        """The last view entered, to which the votes in ``slots`` belong. During a view change it is
+        lower than ``view``, the view that the replica is trying to enter."""
         self.slots: dict[Sequence, Slot] = {}
         """The log slots above the low watermark, in order of sequence."""
         self.slots_peak = 0
@@ -103,6 +105,8 @@ class Core(common.Core):
         self.timeouts.jumped()
 
     def stable_moved(self) -> None:
+        # A quorum has signed the state at the stable checkpoint, so no view change needs the
+        # certificates up to it, and a lagging peer can fetch that state instead.
         for passed in [n for n in self.slots if n <= self.stable]:
             del self.slots[passed]
         self.timeouts.stable_moved()
@@ -151,6 +155,8 @@ class Core(common.Core):
             yield self.current_view.left
         made = self.entrance.entries.get(self.id)
         if made is not None:
-            # An own NEW-VIEW that waits for a checkpoint or a batch is signed and sent (rule 24).
+            # This replica has signed and sent a NEW-VIEW, but still waits for a checkpoint or a
+            # batch. Without the record it could sign a different NEW-VIEW for the same view after a
+            # crash (rule 24).
             voters = tuple(made.view_changes[s] for s, _ in made.new_view.view_changes)
             yield NewViewRecord(made.new_view, voters)

@@ -1,6 +1,7 @@
-"""A replica's active or pending view (rules 12, 15 and 23).
+"""Tracks which view a replica is in, and makes each change durable (rules 12, 15 and 23).
 
-Nothing else changes ``Core.view``, ``Core.active`` and ``Core.slot_view``, which all parts read.
+A view is *pending* from the replica's VIEW-CHANGE until it accepts the NEW-VIEW, and *active* from
+then on. Only this module changes ``Core.view``, ``Core.active`` and ``Core.slot_view``.
 """
 
 from __future__ import annotations
@@ -52,6 +53,8 @@ class CurrentView:
     def restore(self, record: ViewChangeRecord | NewViewRecord) -> None:
         """Restore the view and the sign guard from a vote log record at boot."""
         core = self.core
+        # Asking the sign guard about a message also records it there, so that the guard refuses a
+        # conflicting message later.
         if isinstance(record, ViewChangeRecord):
             self._leave(record)
             core.guard.allows(record.view_change)

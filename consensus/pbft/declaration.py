@@ -1,4 +1,8 @@
-"""PBFT's ``Declaration``. Its messages, certificate and leader rule are the defaults."""
+"""PBFT's ``Declaration``: what faults and checks need to know about the protocol.
+
+Code outside this package reads the declaration instead of importing PBFT. Messages, certificate and
+leader rule are not given here, because the defaults of ``Declaration`` are PBFT's.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +38,7 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
 
 def _prepared(message: ViewChange) -> Shown:
     """The stable checkpoint and the prepared (sequence, view) pairs of a VIEW-CHANGE."""
-    return message.stable, tuple((held.sequence, held.view) for held in message.prepared)
+    return message.stable, tuple((proof.sequence, proof.view) for proof in message.prepared)
 
 
 PBFT: Final = Declaration(

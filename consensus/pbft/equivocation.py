@@ -22,12 +22,13 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
         _against_slot(core, sequence, certificate)
     for other in others:
         for held in other.prepared:
-            found = shown.get(held.sequence)
-            if found is not None:
-                _against(core, held, found)
+            same_slot = shown.get(held.sequence)
+            if same_slot is not None:
+                _against(core, held, same_slot)
 
 
 def _against_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None:
+    """Report conflicts of a peer's certificate with this replica's own slot."""
     slot = core.slots.get(sequence)
     if slot is None:
         return

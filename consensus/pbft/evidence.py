@@ -1,4 +1,9 @@
-"""Verifiers for PBFT's kinds of misbehaviour beyond conflicting votes (rules 33 and 34)."""
+"""Verifies accusations that are specific to PBFT, such as a forged NEW-VIEW (rules 33 and 34).
+
+An accusation (``Misbehaviour``) consists of signed messages, so a third party can check it. Each
+verifier returns ``yes`` if they prove the accused guilty, else ``no``, with the reason. As in the
+paper, V is the list of VIEW-CHANGEs that a NEW-VIEW names, and O the proposals that it repeats.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,8 @@ from consensus.pbft.new_view import new_view_is_well_formed, select, view_change
 
 
 def _bogus_new_view(what: Misbehaviour, rules: Rules) -> Verdict:
-    """A NEW-VIEW that does not follow from the VIEW-CHANGEs that it names (rules 14 and 15)."""
+    """Judge the claim that a NEW-VIEW does not follow from the VIEW-CHANGEs that it names."""
+    # An accusation has two messages. This kind needs only one, and gives it twice.
     message = what.first
     if not isinstance(message, NewView) or what.second != message:
         return no("one NEW-VIEW is wanted, twice")
@@ -61,6 +67,7 @@ def _bogus_new_view(what: Misbehaviour, rules: Rules) -> Verdict:
 
 
 def _selection(message: NewView, voters: list[ViewChange], started: str) -> Verdict:
+    """Compare the NEW-VIEW's proposals with those that its VIEW-CHANGEs require (rule 14)."""
     offered = tuple((p.sequence, p.digest) for p in message.pre_prepares)
     selected = select(voters).proposals
     if offered == selected:
@@ -84,7 +91,10 @@ def _selection(message: NewView, voters: list[ViewChange], started: str) -> Verd
 
 
 def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
-    """A COMMIT, and a later VIEW-CHANGE that omits its prepared certificate (rule 34)."""
+    """Judge the claim that a validator hid a prepared certificate in a view change (rule 34).
+
+    Its COMMIT shows that it had the certificate, so its later VIEW-CHANGEs must contain it.
+    """
     vote, change = what.first, what.second
     if not isinstance(vote, Commit) or not isinstance(change, ViewChange) or what.proofs:
         return no("a COMMIT and a VIEW-CHANGE are wanted, and nothing else")

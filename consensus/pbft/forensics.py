@@ -1,11 +1,14 @@
-"""Attribution of PBFT forks that span several views (rule 34).
+"""Finds the validators that caused a fork across several views (rule 34).
 
-Batches were decided for one sequence in views v < v''. Take the first NEW-VIEW after v whose
-re-proposals lack the digest d that v decided at n, although its checkpoint is below n. Its
-VIEW-CHANGEs and the quorum of COMMIT(v, n, d) share f+1 members. Each of them had d prepared, so
-its VIEW-CHANGE had to show a certificate of view v or later at n. Those that show none are guilty.
-Those that do show one, of view v and of another digest, expose double votes: a member that signed
-COMMIT(v, n, d) and also a PRE-PREPARE or PREPARE in that certificate is guilty as well.
+A fork needs more than f Byzantine validators. Suppose that view v decided the digest d at sequence
+n, and a later view decided another. Take the first NEW-VIEW after v that doesn't propose d again at
+n, although its checkpoint is below n. The senders of its VIEW-CHANGEs and the signers of COMMIT(v,
+n, d) are both quorums, so they share f+1 members. Each of these had prepared d, so its VIEW-CHANGE
+had to show a certificate of view v or later at n.
+
+- A member that shows no such certificate is guilty.
+- A certificate of view v for another digest exposes double votes: a member that signed both
+  COMMIT(v, n, d) and a PRE-PREPARE or PREPARE in that certificate is guilty.
 """
 
 from __future__ import annotations
@@ -28,9 +31,11 @@ def blame(records: Iterable[NewViewRecord]) -> Blame:
     )
 
     def guilty(fork: Fork) -> Iterator[Misbehaviour]:
-        lost = [record for record in new_views if _omits_decision(record, fork.first)]
-        for record in lost:
-            if record.new_view.view == lost[0].new_view.view:  # a faulty primary may have sent two
+        omitting = [record for record in new_views if _omits_decision(record, fork.first)]
+        for record in omitting:
+            if (
+                record.new_view.view == omitting[0].new_view.view
+            ):  # a faulty primary may have sent two
                 yield from _evidence_in(record, fork.first)
 
     return guilty
@@ -70,6 +75,7 @@ def _entry(change: ViewChange, decided: Decision) -> PreparedCertificate | None:
 
 
 def _signed_both(shown: PreparedCertificate, decided: Decision) -> Iterator[Misbehaviour]:
+    """Yield evidence against members that voted for both the decision and a rival certificate."""
     statements: tuple[PrePrepare | Prepare, ...] = (shown.pre_prepare, *shown.prepares)
     for statement in statements:
         vote = decided.votes.get(statement.sender)

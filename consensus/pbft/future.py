@@ -1,7 +1,8 @@
-"""Votes and proposals that arrive before their view or window (rules 12 and 32).
+"""Buffers votes and proposals that arrive before their view or window (rules 12 and 32).
 
-Votes may overtake the NEW-VIEW that starts their view, and a faster replica's window may be ahead
-of ours.
+Votes may overtake the NEW-VIEW that starts their view, and a faster replica's *window* (the range
+of sequence numbers that may be in progress) may be ahead of ours. Dropping such messages would be
+safe, but the replica would then have to wait for their retransmission.
 """
 
 from __future__ import annotations
@@ -31,5 +32,6 @@ class FutureMessages(future.FutureMessages[Vote]):
             lambda m: m.view > view or (m.view == view and m.sequence > high),
             lambda m: m.view == view,
         )
+        # Replay each slot's messages in the protocol's order: PRE-PREPARE, PREPAREs, COMMITs.
         due.sort(key=lambda m: (m.sequence, isinstance(m, Commit), isinstance(m, Prepare)))
         return due

@@ -1,4 +1,7 @@
-"""A text view of a running replica's log, certificates and checkpoint."""
+"""Describes a running replica's view, checkpoint and log as rows of text.
+
+The dashboard shows them, through ``Replica.inside``, when the user looks into a validator.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
     lines = [*_state(core)]
     yield from lines
     yield HEAD, ""
-    room = max(1, (most - len(lines)) * 2 // 3)
-    slots = list(core.slots.items())[-room:]
+    max_slots = max(1, (most - len(lines)) * 2 // 3)
+    slots = list(core.slots.items())[-max_slots:]
     for sequence, slot in slots:
         yield "", _slot(core, sequence, slot)
     if not slots:
@@ -26,13 +29,15 @@ def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
 
 def _state(core: Core) -> Iterator[tuple[str, str]]:
     state = "active in" if core.active else "wants"
-    words = f"{state} view {core.view}; stable {core.stable}, executed {core.executed}, "
-    yield "replica", f"{words}may propose to {core.high}"
+    progress = f"{state} view {core.view}; stable {core.stable}, executed {core.executed}, "
+    yield "replica", f"{progress}may propose to {core.high}"
     if core.halted:
         yield "halted", core.halted
-    held = ", ".join(f"{id_} for {vc.view}" for id_, vc in sorted(core.views.received.items()))
-    if held:
-        yield "view chg.", f"holds VIEW-CHANGEs of {held}"
+    view_changes = ", ".join(
+        f"{id_} for {vc.view}" for id_, vc in sorted(core.views.received.items())
+    )
+    if view_changes:
+        yield "view chg.", f"holds VIEW-CHANGEs of {view_changes}"
     proof = ", ".join(vote.sender for vote in core.checkpoints.proof)
     if proof:
         yield "checkpoint", f"{core.stable} proven by {proof}"

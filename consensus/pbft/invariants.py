@@ -1,4 +1,10 @@
-"""PBFT's invariants (see ``consensus.common.self_checks.invariants``), and its durable promises."""
+"""Self-checks of a PBFT replica, which the simulator runs between events to find bugs early.
+
+``violations`` describes each way in which the replica's state is inconsistent, such as a quorum of
+votes that it has not acted on. ``promises`` lists what the replica has committed itself to, and so
+must still know after a crash. Both read the components' private tables and change nothing. The
+checks that all protocols share are in ``consensus.common.self_checks.invariants``.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +28,7 @@ from consensus.records import AcceptedRecord
 from consensus.replica_state.promises import Promises
 
 _SLOTS_TRIED: Final = 4
-"""The number of slots whose COMMITs are tried as evidence against the replica."""
+"""In how many slots ``_evidence`` tries to use the replica's own COMMITs against it."""
 
 
 def promises(core: Core) -> Promises:
@@ -70,24 +76,29 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         return
     if common.is_sampled(core):
         yield from _evidence(core)
-    wanted = [change.view for change in core.views.received.values()]
-    if wanted and sum(view > core.view for view in wanted) > core.committee.f:
+    asked_views = [change.view for change in core.views.received.values()]
+    if asked_views and sum(view > core.view for view in asked_views) > core.committee.f:
         yield "has not joined f+1 others that ask for a later view (rule 19)"
     if core.active:
         yield from _deadlines(core, timers)
         yield from _active_view(core, timers)
         return
     quorum, is_leader = core.committee.quorum, core.leader == core.id
-    if sum(view >= core.view for view in wanted) >= quorum and NEW_VIEW not in timers:
+    if sum(view >= core.view for view in asked_views) >= quorum and NEW_VIEW not in timers:
         yield f"has a quorum for view {core.view}, and no timer for it (rule 20)"
-    if is_leader and wanted.count(core.view) >= quorum and core.id not in core.entrance.entries:
+    if (
+        is_leader
+        and asked_views.count(core.view) >= quorum
+        and core.id not in core.entrance.entries
+    ):
         yield f"has a quorum for its own view {core.view}, and sent no NEW-VIEW (rule 14)"
     if core.current_view.left is not None:
         yield from common.withheld(core, [core.current_view.left.view_change], core.catch_up.resend)
 
 
 def _buffers(core: Core) -> Iterator[str]:
-    early = [it for kept in core.normal.future._kept.values() for it in kept.values()]
+    """Check that buffered messages are authentic, and that none is overdue for handling."""
+    early = [vote for kept in core.normal.future._kept.values() for vote in kept.values()]
     yield from common.forged(core, early)
     for message in early:
         if core.active and message.view == core.view and message.sequence <= core.high:
@@ -98,7 +109,7 @@ def _buffers(core: Core) -> Iterator[str]:
 
 
 def _new_views(core: Core) -> Iterator[str]:
-    """A valid NEW-VIEW is kept until it is complete, and then entered with all its proposals."""
+    """Check that a valid NEW-VIEW is kept until complete, then entered with all its proposals."""
     entries, offered = core.entrance.entries, core.entrance.offered
     for entry in entries.values():
         if _is_complete(core, entry):
@@ -115,13 +126,13 @@ def _new_views(core: Core) -> Iterator[str]:
 def _named(core: Core, new_view: NewView) -> list[ViewChange]:
     """The valid VIEW-CHANGEs at hand that ``new_view`` names."""
     received = core.views.received.values()
-    return [it for it in received if (it.sender, it.digest_bytes) in new_view.view_changes]
+    return [vc for vc in received if (vc.sender, vc.digest_bytes) in new_view.view_changes]
 
 
 def _is_complete(core: Core, entry: PendingNewView) -> bool:
     """Whether the VIEW-CHANGEs, the checkpoint and the batches of a NEW-VIEW are all at hand."""
     # An own VIEW-CHANGE that was signed only after a primary named it is fetched like any other.
-    voters = {it.sender: it for it in _named(core, entry.new_view) if it.sender != core.id}
+    voters = {vc.sender: vc for vc in _named(core, entry.new_view) if vc.sender != core.id}
     voters.update(entry.view_changes)
     if len(voters) < core.committee.quorum:
         return False
@@ -155,14 +166,17 @@ def _is_acceptable(core: Core, new_view: NewView) -> bool:
         return False
     authentic = partial(signed_by_member, core.chain, committee, core._verify)  # counts nothing
     return (
-        select(voters).proposals == tuple((it.sequence, it.digest) for it in new_view.pre_prepares)
+        select(voters).proposals == tuple((p.sequence, p.digest) for p in new_view.pre_prepares)
         and authentic(new_view)
         and new_view_is_well_formed(new_view, committee, core.parameters.window, authentic)
     )
 
 
 def _prepared_batches(core: Core) -> Iterator[str]:
-    """A later view may need the batch of any prepared certificate, and no peer need have it."""
+    """Check that the batch of each prepared certificate is kept, in memory and in the vote log.
+
+    A later view may have to propose that batch again, and perhaps no peer has it.
+    """
     for sequence, slot in core.slots.items():
         certificate, proposal = slot.certificate, slot.pre_prepare
         if certificate is None or certificate.digest == NULL_DIGEST:
@@ -172,12 +186,13 @@ def _prepared_batches(core: Core) -> Iterator[str]:
             yield f"has lost the batch that it prepared for slot {sequence} (rule 13)"
         elif sequence > core.executed and (proposal is None or proposal.batch is not batch):
             # The vote log has this batch only in the proposal of an earlier view.
-            kept = (it.pre_prepare.batch for it in core.records() if type(it) is AcceptedRecord)
-            if batch not in kept:
+            logged = (r.pre_prepare.batch for r in core.records() if type(r) is AcceptedRecord)
+            if batch not in logged:
                 yield f"would drop the prepared batch of slot {sequence} from its log (rule 23)"
 
 
 def _evidence(core: Core) -> Iterator[str]:
+    """Check that this honest replica's own messages can't be used to convict it."""
     began, left = core.current_view.began, core.current_view.left
     changes = (*(began.view_changes if began else ()), *([left.view_change] if left else ()))
     for change in (change for change in changes if change.sender == core.id):
@@ -190,6 +205,7 @@ def _evidence(core: Core) -> Iterator[str]:
 
 
 def _slot(core: Core, slot: Slot) -> Iterator[str]:
+    """Check that the replica has taken every step that a slot's votes allow."""
     proposal, quorum = slot.pre_prepare, core.committee.quorum
     assert proposal is not None
     yield from common.invalid(core, proposal)
@@ -209,6 +225,7 @@ def _slot(core: Core, slot: Slot) -> Iterator[str]:
 
 
 def _deadlines(core: Core, timers: Timers) -> Iterator[str]:
+    """Check that all waiting work has a deadline, so that a silent primary gets replaced."""
     deadlines = core.timeouts._deadlines
     for client in (*core.pool.oldest(), *((FILL,) if core.membership.must_fill else ())):
         due_us = deadlines[client][1] if client in deadlines and REQUEST in timers else None
@@ -218,6 +235,7 @@ def _deadlines(core: Core, timers: Timers) -> Iterator[str]:
 
 
 def _active_view(core: Core, timers: Timers) -> Iterator[str]:
+    """Check that a primary with work proposes, and that no request or vote can get stuck."""
     slots = [slot for slot in core.slots.values() if slot.pre_prepare is not None]
     running = [slot for slot in slots if slot.sequence > core.executed]
     has_work = len(core.pool) or core.membership.must_fill
@@ -228,9 +246,9 @@ def _active_view(core: Core, timers: Timers) -> Iterator[str]:
     if began is not None and core.stable == max(change.stable for change in began.view_changes):
         # No proposal of this view has been discarded yet.
         yield from common.stranded(core, (slot.pre_prepare for slot in slots))
-    owed: list[Message | None] = []
+    sent: list[Message | None] = []
     for slot in running:
-        owed += slot.prepares.votes.get(core.position), slot.commits.votes.get(core.position)
+        sent += slot.prepares.votes.get(core.position), slot.commits.votes.get(core.position)
         if core.leader == core.id and not core.pacer.is_limiting:
-            owed.append(slot.pre_prepare)
-    yield from common.withheld(core, list(filter(None, owed)), core.catch_up.resend)
+            sent.append(slot.pre_prepare)
+    yield from common.withheld(core, list(filter(None, sent)), core.catch_up.resend)

@@ -1,4 +1,7 @@
-"""The public, read-only form of a PBFT replica's log."""
+"""The public, read-only form of a PBFT replica's log.
+
+Users' tests and subclasses read it as ``replica.log``: a ``LogEntry`` for each sequence number.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,8 @@ class LogEntry(NamedTuple):
 
 
 class LogReader:
-    """Acts as a property, except that a subclass can still assign its own ``self.log``."""
+    """The descriptor behind ``Replica.log``. Unlike a property, it lets a subclass assign its own
+    ``self.log``."""
 
     def __get__(self, replica: Any, _owner: type) -> dict[Sequence, LogEntry]:
         slots = {} if replica is None else replica.core.slots

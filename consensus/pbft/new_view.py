@@ -1,4 +1,9 @@
-"""Pure functions that validate VIEW-CHANGEs and derive a NEW-VIEW from them (rules 13 to 15)."""
+"""Pure functions that validate VIEW-CHANGEs and derive a NEW-VIEW from them (rules 13 to 15).
+
+The new primary uses ``select`` to find what its view must propose again. Backups repeat the
+computation on the same VIEW-CHANGEs, so a Byzantine primary can't drop or replace a decision. The
+names O, min-s and max-s are those of Castro and Liskov's paper.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +37,12 @@ class Selection(msgspec.Struct, frozen=True):
 def select(view_changes: Iterable[ViewChange]) -> Selection:
     """Select each slot's prepared digest of the highest view, or the null digest (rule 14)."""
     voters = list(view_changes)
+    # Slots up to the highest proven checkpoint are settled, and need no new agreement.
     base = max(voters, key=lambda vc: vc.stable)
+    # If a batch was decided, a quorum had prepared it, so at least one honest voter shows a
+    # certificate for that slot. Certificates of earlier views may name other batches, but every
+    # later view had to propose the decided one. So the certificate of the highest view is the safe
+    # choice.
     best: dict[Sequence, tuple[int, Digest]] = {}
     for view_change in voters:
         for certificate in view_change.prepared:
@@ -41,6 +51,8 @@ def select(view_changes: Iterable[ViewChange]) -> Selection:
             known = best.get(certificate.sequence)
             if known is None or certificate.view > known[0]:
                 best[certificate.sequence] = (certificate.view, certificate.digest)
+    # A slot that no voter prepared can't have been decided. It gets the null batch, because blocks
+    # are executed in order and a gap would block all later ones.
     last = max(best, default=base.stable)
     proposals = tuple(
         (sequence, best[sequence][1] if sequence in best else NULL_DIGEST)
@@ -60,6 +72,8 @@ def view_change_is_valid(
     """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
     ``proves`` checks its checkpoint proof, which the previous committee may have signed (rule 27).
+    ``accepts`` has the last word on each certificate, so that a subclass of the replica can
+    override the verdict.
     """
     if not _is_plausible(message, committee, window, accepts) or not authentic(message):
         return False
@@ -76,6 +90,8 @@ def _is_plausible(message: ViewChange, committee: Committee, window: int, accept
     """Check a VIEW-CHANGE's ranges and sizes, before the costlier signatures (rule 32)."""
     if not 0 < message.view <= MAX_VIEW or message.stable < 0 or len(message.prepared) > window:
         return False
+    # Sequences must ascend within one window, which bounds the slots that the new view has to fill.
+    # A certificate must be of an earlier view than the one requested.
     last = message.stable
     for certificate in message.prepared:
         if not last < certificate.sequence <= message.stable + window:
@@ -110,7 +126,10 @@ def opened(
     view_changes: Iterable[ViewChange],
     sign: Callable[[Any], Any],
 ) -> NewView:
-    """Build the signed NEW-VIEW that follows from the given VIEW-CHANGEs (rule 14)."""
+    """Build the signed NEW-VIEW that follows from the given VIEW-CHANGEs (rule 14).
+
+    ``head`` is the (chain id, epoch, sender) with which every message begins.
+    """
     voters = tuple(view_changes)
     proposals = tuple(
         sign(PrePrepare(*head, view, sequence, digest))

@@ -1,4 +1,10 @@
-"""The three phases of the normal case: PRE-PREPARE, PREPARE, COMMIT (rules 3 to 8)."""
+"""The three phases of the normal case: PRE-PREPARE, PREPARE, COMMIT (rules 3 to 8).
+
+The primary proposes a batch for a *slot*, that is, a sequence number. The PREPAREs ensure that no
+other batch can win that slot in this view. The COMMITs ensure that enough replicas know this for
+every later view to keep the batch. Messages arrive in any order, so each step also checks whether
+the votes for the next one are there already.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +30,7 @@ from consensus.types import Sequence
 V = TypeVar("V", Prepare, Commit)
 
 HELD: Final[TimerKey] = ("held",)
+"""The timer for proposals that are postponed because their block time is in the future."""
 
 
 class NormalCase:
@@ -33,15 +40,19 @@ class NormalCase:
         self.core: Final = core
         self.future: Final = FutureMessages(core.parameters.window)
         self._held: dict[Sequence, PrePrepare] = {}
+        """Postponed proposals, whose block time is too far ahead of the local clock."""
 
     # -- PRE-PREPARE (rule 3) ---------------------------------------------------------
 
     def on_pre_prepare(self, message: PrePrepare) -> None:
+        """Accept the primary's proposal if it is valid and the first one for its slot."""
         core = self.core
         if message.sender != core.committee.primary(message.view) or message.sender == core.id:
             return
-        here = core.active and message.view == core.view
-        slot = core.slot(message.sequence) if here else None
+        in_active_view = core.active and message.view == core.view
+        slot = core.slot(message.sequence) if in_active_view else None
+        # A replica accepts one proposal per slot and view. If it voted for a second one, two
+        # batches could both be prepared.
         known = slot.pre_prepare if slot is not None else None
         if known is not None:
             if known.digest != message.digest:
@@ -52,19 +63,27 @@ class NormalCase:
             return  # a relayed bare header must not displace the complete proposal
         if len(batch.requests) > core.parameters.block_max_txs:
             return
+        # There is no slot for a proposal of another view, or outside the window. The window keeps a
+        # Byzantine primary from filling the log with far-off sequence numbers.
         if slot is None:
             self._defer(message)
             return
         if not core.authentic(message):
             return
         self._compare_with_first(slot, message)
+        # The slot may have been decided already, in an earlier view or by a peer's certificate.
         if slot.decision is not None and slot.decision.digest != message.digest:
             return
+        # Without this check, a Byzantine primary could move the ledger's time far ahead. Clocks
+        # differ between replicas, so the proposal is only postponed, not refused.
         if self._is_ahead_of_clock(batch):
             self._hold(message)
             return
+        # The primary must not be able to invent requests in a client's name.
         if not all(map(core.requests.known_authentic, batch.requests)):
             return
+        # Write before voting. A replica that forgot the proposal in a crash could vote for a
+        # different one afterwards (rule 23).
         core.persist(AcceptedRecord(message))
         core.pool.mark_selected(batch.requests)
         self.accept(slot, message)
@@ -101,6 +120,7 @@ class NormalCase:
         slot.pre_prepare, slot.accepted_us = proposal, core.now_us
         slot.advance(PRE_PREPARED)
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
+        # The primary sends no PREPARE: its PRE-PREPARE is its vote.
         if proposal.sender != core.id:
             self._vote(Prepare, proposal, slot.prepares)
         self._check_prepared(slot)
@@ -117,10 +137,13 @@ class NormalCase:
     # -- PREPARE (rule 4) -------------------------------------------------------------
 
     def on_prepare(self, message: Prepare) -> None:
+        """Count a backup's PREPARE, or buffer it if it is early."""
         core = self.core
         if not core.active or message.view != core.view:
             self._defer(message)
             return
+        # The primary's PRE-PREPARE counts as its vote. With a PREPARE it would count twice, and a
+        # certificate would have one signer too few.
         if message.sender == core.committee.primary(message.view):
             return
         slot = core.slot(message.sequence)
@@ -130,16 +153,21 @@ class NormalCase:
             self._check_prepared(slot)
 
     def _check_prepared(self, slot: Slot) -> None:
+        """Send COMMIT once a quorum backs the slot's proposal (rule 4)."""
         proposal = slot.pre_prepare
         if slot.phase is not PRE_PREPARED or proposal is None:
             return
         core = self.core
+        # With the primary, Q-1 backups make a quorum. Any two quorums share an honest replica,
+        # which votes only once, so no other batch can be prepared for this slot in this view.
         prepares = slot.prepares.matching(proposal.digest, core.committee.quorum - 1)
         if prepares is None:
             return
         slot.advance(PREPARED)
         slot.certificate = PreparedCertificate(proposal.header, prepares)
         slot.certificate_batch = proposal.batch
+        # The COMMIT promises that this replica will show the certificate in every later view
+        # change, so the certificate must be on disk first (rule 23).
         core.persist(PreparedRecord(slot.certificate))
         core.milestone("prepared", proposal.view, proposal.sequence, proposal.digest)
         self._vote(Commit, proposal, slot.commits)
@@ -150,6 +178,8 @@ class NormalCase:
     def on_commit(self, message: Commit) -> None:
         """Count a COMMIT; those of the view last entered count during a view change too."""
         core = self.core
+        # The replica may have left this view. Counting is still safe, because it casts no vote: a
+        # quorum of COMMITs proves a decision, whoever collects them.
         if message.view != core.slot_view:
             self._defer(message)
             return
@@ -160,10 +190,14 @@ class NormalCase:
             self._check_committed(slot)
 
     def _check_committed(self, slot: Slot) -> None:
+        """Decide the slot once it is prepared here and a quorum has sent COMMIT (rule 5)."""
         proposal = slot.pre_prepare
         if slot.phase is not PREPARED or proposal is None or proposal.batch is None:
             return
         core = self.core
+        # Being prepared is not enough to execute: the next view may be formed without the few
+        # replicas that have the certificate. Once a quorum has it, every quorum of VIEW-CHANGEs
+        # includes an honest replica that shows it.
         commits = slot.commits.matching(proposal.digest, core.committee.quorum)
         if commits is None:
             return
@@ -184,17 +218,19 @@ class NormalCase:
         self.deliver_next()
 
     def deliver_next(self) -> None:
+        """Start executing the next block, if it was decided here or a peer sent it with a proof."""
         core = self.core
         if not core.execution.may_begin:
             return
+        # Slots may be decided in any order, but all replicas must execute them in the same one.
         sequence = core.executed + 1
-        slot, caught = core.slots.get(sequence), core.catch_up.take(sequence)
+        slot, fetched = core.slots.get(sequence), core.catch_up.take(sequence)
         if slot is not None and slot.decision is not None and slot.decided_batch is not None:
             decision, batch = slot.decision, slot.decided_batch
         else:
-            if caught is None:
+            if fetched is None:
                 return
-            decision, batch = caught
+            decision, batch = fetched
             slot = core.slot(sequence)
             if slot is not None:
                 slot.decision, slot.decided_batch = decision, batch
@@ -210,6 +246,8 @@ class NormalCase:
             core.timeouts.block_us = core.now_us - slot.accepted_us
             if slot.load:
                 core.proposer.executed(slot, batch)
+        # A null batch is no sign that the primary serves clients, so it counts as progress only
+        # while the last slots of an epoch are being filled.
         core.timeouts.executed(batch, fresh=bool(batch.requests) or core.boundary is not None)
         core.requests.executed()
         core.checkpoints.executed(event)
@@ -245,6 +283,7 @@ class NormalCase:
         core = self.core
         for slot in list(core.slots.values()):
             proposal = slot.pre_prepare
+            # A vote may complete a decision and move the window, so the slot may be gone by now.
             if not core.active or proposal is None or core.slots.get(slot.sequence) is not slot:
                 continue
             if proposal.sender != core.id and core.position not in slot.prepares.votes:

@@ -1,4 +1,10 @@
-"""The primary's batching and proposal timing (rule 7)."""
+"""Decides when the primary proposes a batch, and how large it is (rule 7).
+
+A batch is proposed when it is full or the block interval has passed, and several may be in progress
+at once. If blocks took longer than the time-outs, backups would replace an honest primary. So *flow
+control* (``core.pacer``) times the blocks, and limits the *load*: the number of requests that are
+proposed but not yet executed.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +19,7 @@ from consensus.records import AcceptedRecord
 from consensus.types import Sequence
 
 BATCH: Final[TimerKey] = ("batch",)
+"""The timer that ends the wait for a fuller batch."""
 PACE: Final[TimerKey] = ("pace",)
 """The key of a timer without delay, which fires once the CPU has executed a block."""
 TIMED_BATCH: Final = 16
@@ -100,6 +107,8 @@ class Proposer:
         """Report the slot's lost votes, and a small batch's commit latency, to flow control."""
         slot.committed_us = self.core.now_us
         if slot.commits.votes.keys() - slot.prepares.votes.keys() - {self.core.position}:
+            # A peer's COMMIT has arrived without its PREPARE, which suggests that messages get
+            # lost.
             self.core.pacer.lost()
         if len(batch.requests) < TIMED_BATCH:
             self.core.pacer.measured(slot.load, slot.accepted_us, slot.committed_us)
@@ -130,8 +139,11 @@ class Proposer:
         self.propose_soon()
 
     def _propose(self) -> None:
+        """Propose batches until the requests run out, the window is full or flow control stops."""
         core = self.core
         limit = self._batch_limit
+        # Backups accept nothing above the high watermark; it moves on with the next stable
+        # checkpoint.
         while self._next <= core.high:
             in_flight = self._in_flight()
             if len(core.pool):
@@ -151,6 +163,8 @@ class Proposer:
                 continue
             self._last_proposal_us = core.now_us
             slot.load = in_flight + len(batch.requests)
+            # Write before sending. After a crash, the primary must not propose another batch for
+            # this slot, which would be provable misbehaviour (rules 23 and 24).
             core.persist(AcceptedRecord(proposal))
             core.broadcast(proposal)
             core.normal.accept(slot, proposal)

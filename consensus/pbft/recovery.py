@@ -1,4 +1,9 @@
-"""Recovery of PBFT's views and slots from the vote log (rules 16, 23 and 24)."""
+"""Rebuilds a PBFT replica's views and slots after a restart (rules 16, 23 and 24).
+
+The *vote log* is the file in which a replica records proposals, certificates and view changes
+before it sends the messages that depend on them. A replica that forgot these could contradict its
+own votes, as a Byzantine one does. Votes are not logged: they follow from the records.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +38,7 @@ class Recovery(recovery.Recovery):
         """Proposals of the last view entered."""
 
     def read(self, record: Any) -> None:
+        """Apply one record of the vote log; records come in the order of writing."""
         core = self.core
         match record:
             case ViewChangeRecord():
@@ -73,6 +79,8 @@ class Recovery(recovery.Recovery):
         if core.active:
             core.normal.accept(slot, proposal)
             return
+        # The replica had left this view, and its VIEW-CHANGE promised to vote no more in it. So the
+        # slot's phase is restored without any vote.
         slot.pre_prepare = proposal
         slot.advance(Phase.PRE_PREPARED)
         if certificate is not None and certificate.view == core.slot_view:

@@ -41,8 +41,10 @@ TRANSITIONS: Final[dict[Phase, frozenset[Phase]]] = {
 class Slot:
     """The log entry for one sequence number.
 
-    Per-view state (``pre_prepare``, votes, ``phase``) is dropped by ``reset``; the
-    highest prepared certificate and the decision survive until garbage collection (rule 13).
+    Proposal, votes and phase belong to one view, and ``reset`` drops them. The highest prepared
+    certificate and the decision stay until a stable checkpoint covers the slot. The batch may have
+    been decided elsewhere, so every later VIEW-CHANGE must show the certificate, however many views
+    fail in between (rule 13).
     """
 
     __slots__ = (
@@ -65,8 +67,10 @@ class Slot:
     def __init__(self, sequence: Sequence, view: View) -> None:
         self.sequence: Final = sequence
         self.certificate: PreparedCertificate | None = None
+        """The proof that a batch was prepared here, from the highest view in which one was."""
         self.certificate_batch: Batch | None = None
         self.decision: CommitCertificate | None = None
+        """The quorum of COMMITs that decided the slot."""
         self.decided_batch: Batch | None = None
         self.reset(view)
 
@@ -91,7 +95,10 @@ class Slot:
         self.phase = phase
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
-        """The slot's data for comparing replica states, with individual votes if ``votes``."""
+        """The data that determines the slot's future behaviour, for comparing replica states.
+
+        Individual votes are included only if ``votes`` is true.
+        """
         held = self.pre_prepare, self.certificate, self.decision
         cast = *self.prepares.decisive(votes), *self.commits.decisive(votes)
         return (self.sequence, self.view, self.phase, *held, *cast)

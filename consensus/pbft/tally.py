@@ -36,6 +36,7 @@ class Tally:
             if slot is None or vote.view != core.slot_view:
                 return MORE
             ballot: Ballot[Any] = slot.commits
+            # In any other phase no COMMIT can advance the slot, which 0 stands for.
             needed = core.committee.quorum if slot.phase is PREPARED else 0
         elif kind is Prepare:
             slot = core.slots.get(vote.sequence)

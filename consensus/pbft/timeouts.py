@@ -1,7 +1,11 @@
-"""Timers: request deadlines, the new-view timer and its back-off (rules 18 and 20).
+"""Decides when a replica gives up on the primary and starts a view change (rules 18 and 20).
 
-One request timer serves all clients. Deadlines are kept per client for its oldest waiting
-request, in order of expiry (they all last equally long, so that is order of insertion).
+Each client's oldest waiting request has a deadline, so a primary that ignores even one client is
+replaced. One timer serves all deadlines, which are kept in order of expiry. A second timer limits
+how long a new view may take to execute its first request.
+
+No replica knows how slow the network is. So time-outs double while views fail (*back-off*), until
+an honest primary has enough time, and fall back once the waiting requests are executed.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ class Timeouts:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.doublings = 0
+        """How often the configured time-outs are currently doubled."""
         self._before_full: int | None = None
         """The doublings before the first expiry with a full window; None once the window moves."""
         self.block_us = 0
@@ -37,6 +42,7 @@ class Timeouts:
         self._left_waiting: dict[NodeId, int] = {}
         """Each client's newest waiting request number at the time of the last view change."""
         self._deadlines: dict[NodeId, tuple[int, int]] = {}
+        """Client -> (number of its oldest waiting request, time at which that is due)."""
         self._served_us: dict[NodeId, int] = {}
         """When each client was last served, while more than ``CROWD`` clients wait."""
         self._extended: dict[NodeId, tuple[int, int]] = {}
@@ -92,6 +98,8 @@ class Timeouts:
             self.fill_waiting()
         oldest = self.core.pool.oldest()
         self._note_served(batch)
+        # A deadline ends only when the very request that it watches is gone. Otherwise a primary
+        # could starve that request by serving the client's later ones.
         for request in batch.requests:
             entry = self._deadlines.get(request.sender)
             if entry is None:
@@ -107,6 +115,7 @@ class Timeouts:
         self._disarm_if_idle()
 
     def _note_served(self, batch: Batch) -> None:
+        """Record when clients were served, which tells a busy primary from a faulty one."""
         if len(self._deadlines) <= CROWD:
             self._served_us.clear()
             return
@@ -232,7 +241,11 @@ class Timeouts:
     # -- the new-view timer (rule 20) -------------------------------------------------
 
     def quorum_wants_view(self) -> None:
-        """Start the new-view timer, as a quorum requested the pending view or a higher one."""
+        """Start the new-view timer, as a quorum requested the pending view or a higher one.
+
+        If the timer started earlier, a replica that is cut off would run ahead through the views
+        alone, and the others could not meet it in any of them.
+        """
         if not self._new_view_running:
             self._new_view_running = True
             self.core.set_timer(NEW_VIEW, self.view_change_timeout_us)
@@ -253,6 +266,7 @@ class Timeouts:
         self.give_up(cause.text())
 
     def something_waits(self) -> bool:
+        """Whether any request, or any slot that ends the epoch, is still to be executed."""
         core = self.core
         return (
             bool(core.pool.oldest())

@@ -1,4 +1,9 @@
-"""Leaving a view: VIEW-CHANGEs, and the new primary's NEW-VIEW (rules 12 to 14, 19 and 20)."""
+"""Leaving a view: VIEW-CHANGEs, and the new primary's NEW-VIEW (rules 12 to 14, 19 and 20).
+
+A replica that gives up on the primary stops voting, and tells all others what it has prepared. The
+next primary collects a quorum of these reports, and proposes again every batch that may have been
+decided. ``view_entrance`` checks the resulting NEW-VIEW and enters the view.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +36,8 @@ class ViewChanger:
         core = self.core
         if core.halted or view <= core.view:
             return
+        # The message shows every prepared certificate above the stable checkpoint, also those of
+        # earlier views: any of them may belong to a batch that another replica has executed.
         message = core.sign(
             ViewChange(
                 *core.origin,
@@ -42,6 +49,9 @@ class ViewChanger:
         )
         if message is None:
             return
+        # Stop voting in the old view, durably, before the message goes out. A later COMMIT there
+        # could decide a batch that this VIEW-CHANGE doesn't show, and that the new view would then
+        # overwrite.
         core.current_view.leave(ViewChangeRecord(message))
         core.milestone("view-change-started", view, core.executed, cause=cause)
         core.broadcast(message)
@@ -52,7 +62,8 @@ class ViewChanger:
         """Keep a valid VIEW-CHANGE for a higher (or the pending) view, one per sender."""
         core = self.core
         if message.uncovered:
-            return  # a relay may have added it: batches travel apart (rule 32)
+            return  # it carries unsigned data, which a relay may have added (rule 32)
+        # A pending NEW-VIEW may name this message, even if it is too old to be kept below.
         core.entrance.supply(message)
         if message.view < core.view or (message.view == core.view and core.active):
             return
@@ -82,6 +93,8 @@ class ViewChanger:
     def _join(self) -> None:
         """If f+1 peers request higher views, join the lowest of those views at once (rule 19)."""
         core = self.core
+        # Among f+1 peers one is honest, so Byzantine replicas alone can't force a view change.
+        # Waiting for this replica's own time-out would only delay the quorum.
         while True:
             higher = [
                 vc.view
@@ -101,8 +114,10 @@ class ViewChanger:
         core = self.core
         if core.active:
             return
-        at_least = sum(1 for vc in self.received.values() if vc.view >= core.view)
-        if at_least >= core.committee.quorum:
+        # Requests for higher views count too. Only each member's latest one is kept, so without
+        # them the timer might never start, and this replica would wait forever.
+        requests = sum(1 for vc in self.received.values() if vc.view >= core.view)
+        if requests >= core.committee.quorum:
             core.timeouts.quorum_wants_view()
         if core.committee.primary(core.view) == core.id and core.id not in core.entrance.entries:
             self._make_new_view()
@@ -123,6 +138,7 @@ class ViewChanger:
     # -- the new primary (rule 14) ----------------------------------------------------
 
     def _make_new_view(self) -> None:
+        """Send the NEW-VIEW, if a quorum has requested exactly the pending view."""
         core = self.core
         voters = [
             self.received[id_]
@@ -131,6 +147,8 @@ class ViewChanger:
         ][: core.committee.quorum]
         if len(voters) < core.committee.quorum:
             return
+        # Each proposal is signed on its own, so that it can become part of a prepared certificate.
+        # The NEW-VIEW names the VIEW-CHANGEs only by digest; backups fetch those that they lack.
         proposals = []
         for sequence, digest in select(voters).proposals:
             proposal = core.sign(PrePrepare(*core.origin, core.view, sequence, digest))
@@ -141,6 +159,8 @@ class ViewChanger:
         new_view = core.sign(NewView(*core.origin, core.view, named, tuple(proposals)))
         if new_view is None:
             return
+        # Write before sending. After a crash, another quorum could yield a different NEW-VIEW for
+        # the same view (rule 24).
         record = NewViewRecord(new_view, tuple(voters))
         core.persist(record)
         core.broadcast(new_view)

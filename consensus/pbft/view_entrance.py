@@ -1,4 +1,10 @@
-"""Entering a view: validating a NEW-VIEW and fetching the data it references (rules 15, 16)."""
+"""Entering a view: validating a NEW-VIEW and fetching the data it references (rules 15, 16).
+
+The new primary may be Byzantine, so a backup works out for itself what the view must propose again.
+A NEW-VIEW names VIEW-CHANGEs and batches only by digest. It therefore stays in ``Entrance.entries``
+while the replica fetches the VIEW-CHANGEs, compares the proposals with what follows from them, and
+obtains the checkpoint and the batches. Only then is the view entered.
+"""
 
 from __future__ import annotations
 
@@ -80,10 +86,13 @@ class Entrance:
         core = self.core
         if message.sender != core.committee.primary(message.view) or message.sender == core.id:
             return
+        # Never go back below a view that this replica has requested. Its VIEW-CHANGE for that view
+        # is already signed, and would not show what it prepared in the lower one.
         if not core.view <= message.view <= MAX_VIEW or (core.active and message.view == core.view):
             return
         if message.uncovered:
-            return  # a relay may have added it: no reason to accuse the primary
+            # A relay may have added the unsigned data, so it is no reason to accuse the primary.
+            return
         held = self.entries.get(message.sender)
         if held is not None and held.new_view.view >= message.view:
             known = held.new_view
@@ -125,6 +134,8 @@ class Entrance:
         held = self.entries.get(message.sender)
         if held is not None and held.new_view.view == message.view:
             del self.entries[message.sender]
+        # Only the awaited view is given up. Otherwise a Byzantine replica could force view changes
+        # with invalid NEW-VIEWs for any later view that it leads.
         if not core.active and message.view == core.view:
             core.timeouts.give_up(Cause.INVALID_NEW_VIEW.text())
 
@@ -241,6 +252,8 @@ class Entrance:
         if entry.selection is None:
             if len(entry.view_changes) < core.committee.quorum:
                 return
+            # Repeat the primary's computation. Trusting its proposals would let it replace a batch
+            # that some replica has executed.
             voters = tuple(entry.view_changes[s] for s, _ in entry.new_view.view_changes)
             selection = select(voters)
             offered = tuple((p.sequence, p.digest) for p in entry.new_view.pre_prepares)
@@ -258,6 +271,7 @@ class Entrance:
             entry.selection = selection
             self._fetch(entry)
         selection = entry.selection
+        # The view proposes nothing up to its checkpoint, so this replica must reach that first.
         if selection.min_sequence > core.stable:
             if selection.min_sequence > core.executed:
                 core.catch_up.lagging(selection.min_sequence)
@@ -300,6 +314,11 @@ class Entrance:
         core.normal.view_entered(selection.max_sequence)
 
     def _reagree(self, header: PrePrepare, batch: Batch | None) -> None:
+        """Accept a proposal of the NEW-VIEW, and vote for it.
+
+        The replica votes even if it has executed the slot, since others may need its vote to
+        decide it. The batch is not executed again.
+        """
         core = self.core
         slot = core.slot(header.sequence)
         if slot is None or batch is None:

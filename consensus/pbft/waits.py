@@ -1,8 +1,10 @@
-"""Stall diagnosis: describes what a PBFT replica needs to make progress.
+"""Explains what a stalled PBFT replica is waiting for, for the report of a run that got stuck.
 
-The text names the first missing item, its possible senders and the relevant rule. Replicas that
-lack the same item give equal texts. To cost nothing during a run, this module keeps no state and
-reads other components' private tables.
+The text names the first missing item, who could send it, and the rule in ``README.md``, for example
+``slot 7 in view 0: 2 more COMMITs, with none yet from v1, v2 (rule 5)``. Replicas that lack the
+same item give equal texts. Most helpers return "" if nothing of their kind is missing.
+
+To cost nothing during a run, this module keeps no state and reads other components' private tables.
 """
 
 from __future__ import annotations
@@ -30,27 +32,28 @@ def waits_for(core: Core) -> str:
     if core.halted:
         return Halted(f"nothing: halted, because {core.halted} (rule 33)")
     if core.muted:
-        found = _state(core) or _block(core)
+        missing = _state(core) or _block(core)
         reason = f"no vote ever again, because {core.muted} (rule 11)"
-        return f"{found}; {reason}" if found else Halted(f"nothing: {reason}")
-    found = _state(core)
-    view = "" if found else _next_view(core)
+        return f"{missing}; {reason}" if missing else Halted(f"nothing: {reason}")
+    missing = _state(core)
+    view = "" if missing else _next_view(core)
     if view:  # blocks are executed meanwhile (rule 12)
         behind = _behind(core, core.committee.weak_quorum)
-        found = f"{view}, and for {behind}" if behind else view
-    elif not found:
-        found = _block(core) or _request(core)
-        if found and _unwatched(core):
-            found += "; no timer watches over open requests (rule 18)"
+        missing = f"{view}, and for {behind}" if behind else view
+    elif not missing:
+        missing = _block(core) or _request(core)
+        if missing and _unwatched(core):
+            missing += "; no timer watches over open requests (rule 18)"
     if not core.votes:
-        return found or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
-    return found or Idle("nothing: no open request is known here")
+        return missing or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
+    return missing or Idle("nothing: no open request is known here")
 
 
 # -- a later state (rule 22) -----------------------------------------------------------------
 
 
 def _state(core: Core) -> str:
+    """Describe what an unfinished state transfer lacks."""
     target, store = core.transfer.target, core.store
     if target is None or store is None:
         return "the end of a transfer that fetches nothing (rule 22)" if core.transferring else ""
@@ -66,21 +69,21 @@ def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
     """Describe the first missing state piece, the members asked for it, and the wait so far."""
     sources = core.transfer.sources
     asked = sources.asked.get(missing[0], {})
-    words = f'piece "{missing[0] or "manifest"}" of the state at {sequence}'
+    text = f'piece "{missing[0] or "manifest"}" of the state at {sequence}'
     if len(missing) > 1:
-        words += f" and {len(missing) - 1} more"
+        text += f" and {len(missing) - 1} more"
     if asked:
         waited_us = core.now_us - min(asked.values())
-        words += f", which {_names(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
+        text += f", which {_names(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
     else:
-        words += ", which is not requested from any peer"
+        text += ", which is not requested from any peer"
     without = [id_ for id_ in core.others if id_ in sources.without]
     if without:
         whose = "all others" if without == list(core.others) else _names(without)
-        words += f"; {whose} say that they have nothing of it"
+        text += f"; {whose} say that they have nothing of it"
     if sources.refused:
-        words += f"; {_names(sources.refused)} sent wrong ones"
-    return words
+        text += f"; {_names(sources.refused)} sent wrong ones"
+    return text
 
 
 # -- another view (rules 12 to 20) -----------------------------------------------------------
@@ -88,13 +91,13 @@ def _piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
 
 def _next_view(core: Core) -> str:
     """Describe what is missing to enter the pending view, or the view that peers are in."""
-    view, there = _view_of_others(core)
-    known = len(there) >= core.committee.weak_quorum
+    view, peers = _view_of_others(core)
+    is_confirmed = len(peers) >= core.committee.weak_quorum
     for entry in core.entrance.entries.values():
-        if entry.new_view.view == (view if known else core.view):
+        if entry.new_view.view == (view if is_confirmed else core.view):
             return _entry(core, entry)
-    if known:
-        return f"the NEW-VIEW of view {view}, in which {_names(there)} are (rule 16)"
+    if is_confirmed:
+        return f"the NEW-VIEW of view {view}, in which {_names(peers)} are (rule 16)"
     received = core.views.received
     left = {
         id_: received[id_].view
@@ -108,15 +111,15 @@ def _next_view(core: Core) -> str:
 
 def _pending_view(core: Core) -> str:
     """Describe what is missing for the pending view's NEW-VIEW."""
-    at_least = {s: change.view for s, change in core.views.received.items()}
-    lacking = [id_ for id_ in core.committee.ids if at_least.get(id_, -1) < core.view]
+    requested = {s: change.view for s, change in core.views.received.items()}
+    lacking = [id_ for id_ in core.committee.ids if requested.get(id_, -1) < core.view]
     more = core.committee.quorum - (core.committee.n - len(lacking))
     if more > 0:
         votes = _votes(core, more, "VIEW-CHANGE", lacking)
         return f"view {core.view}: {votes}{_elsewhere(core, lacking)} (rule 20)"
     primary = core.committee.primary(core.view)
     watched = "" if core.timeouts._new_view_running else ", and no timer runs (rule 20)"
-    exact = [id_ for id_, view in at_least.items() if view == core.view]
+    exact = [id_ for id_, view in requested.items() if view == core.view]
     if len(exact) < core.committee.quorum:
         others = [id_ for id_ in core.committee.ids if id_ not in exact]
         votes = _votes(core, core.committee.quorum - len(exact), "VIEW-CHANGE", others)

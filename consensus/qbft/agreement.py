@@ -1,4 +1,10 @@
-"""Deciding a height by PROPOSAL, PREPARE and COMMIT (rules 4 to 7)."""
+"""QBFT's normal case: deciding one block by PROPOSAL, PREPARE and COMMIT (rules 4 to 7).
+
+The *height* (field ``sequence``) is the number of the block being decided, and a *round* (field
+``view``) is one attempt to decide it. A quorum of PREPAREs ensures that no other block can win the
+round. A quorum of COMMITs, also called *seals*, decides the block. Rule numbers are those of
+``consensus/qbft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +42,7 @@ class Agreement:
         self._decided: Batch | None = None
         """The block of this height, once it is decided."""
         self._held: Proposal | None = None
+        """A proposal that is postponed, because its block time is ahead of the local clock."""
         self.passed = Passed()
 
     @property
@@ -56,6 +63,7 @@ class Agreement:
     # -- PROPOSAL (rule 4) --------------------------------------------------------------
 
     def on_proposal(self, message: Proposal) -> None:
+        """Accept the first valid proposal of this round, or follow one into a later round."""
         core = self.core
         if not self.is_due(message) or message.view < core.view:
             return
@@ -75,6 +83,7 @@ class Agreement:
             return
         if message.view == core.view:
             self._compare_with_first(message)
+        # After round 0, the proposal must prove that it drops no block which may have been decided.
         is_valid = is_justified(message, core.committee, core.authentic)
         if message.view > 0:
             is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
@@ -87,6 +96,8 @@ class Agreement:
         if not all(core.requests.known_authentic(request) for request in batch.requests):
             return
         core.preexecution.execute(batch)
+        # Write before voting, or a crash could make this replica vote for a second block in this
+        # round.
         core.remember(AcceptedRecord(message))
         core.gossip.relay(message)
         if message.view > core.view:
@@ -142,6 +153,8 @@ class Agreement:
         if ballot is not None and ballot.take(message, core):
             if height is self.current:
                 core.gossip.relay(message)
+            # A COMMIT without its sender's PREPARE suggests lost messages, which flow control must
+            # know.
             is_commit = type(message) is Commit and message.view == height.view
             if is_commit and core.committee.position(message.sender) not in height.prepares.votes:
                 core.pacer.lost()
@@ -182,6 +195,7 @@ class Agreement:
             ballot.votes[core.position] = vote
 
     def _check_prepared(self, proposal: Proposal) -> None:
+        """Mark the proposal as prepared, durably, once a quorum has sent PREPARE for it."""
         core = self.core
         prepares = self.current.prepares.matching(proposal.digest, core.committee.quorum)
         if prepares:
@@ -217,11 +231,11 @@ class Agreement:
         if not core.execution.may_begin:
             return
         sequence = core.height
-        caught = core.catch_up.take(sequence)
+        fetched = core.catch_up.take(sequence)
         if self._decided is None:
-            if caught is None or core.schedule.is_ahead(caught[1]):
+            if fetched is None or core.schedule.is_ahead(fetched[1]):
                 return
-            self.decisions[sequence], self._decided = caught
+            self.decisions[sequence], self._decided = fetched
         seals = self.decisions[sequence]
         core.rounds.learnt(seals.view)
         core.execution.begin(self._decided, seals)

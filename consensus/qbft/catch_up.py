@@ -1,4 +1,9 @@
-"""QBFT's retransmission of proposals, votes and ROUND-CHANGEs (rule 16)."""
+"""QBFT's retransmission of proposals, votes and ROUND-CHANGEs (rule 16).
+
+Replicas report in periodic STATUS messages what they hold. ``before`` and ``now`` are a peer's last
+two reports, and a vote is resent only if both lack it. ``view`` is QBFT's round, and ``Seals`` the
+quorum of COMMITs that proves a decision. The base class documents the hooks.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +18,7 @@ from consensus.qbft.messages import Seals
 from consensus.types import Sequence
 
 NOTHING: Final = SlotStatus(0, False, b"", b"")
+"""Stands for a peer that has reported no proposal and no vote for this round."""
 
 
 class CatchUp(catch_up.CatchUp[Seals]):
@@ -29,7 +35,8 @@ class CatchUp(catch_up.CatchUp[Seals]):
 
     def view_changes(self) -> int:
         core, held = self.core, self.core.agreement.current.changes.items()
-        if not core.options.remember_round:  # a later round may be one that its sender forgot
+        # Without ``remember_round``, a sender may have forgotten its later round in a restart.
+        if not core.options.remember_round:
             return mask_of(core.committee, core.agreement.current.changes_for(core.view))
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 

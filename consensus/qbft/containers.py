@@ -1,4 +1,8 @@
-"""The bounds of QBFT's own containers; see ``consensus.common.self_checks.containers``."""
+"""The limits on what QBFT's own tables may hold, so that no peer can exhaust a replica's memory.
+
+The check ``bounded-memory`` tests them during runs. Each ``Bound`` gives some tables by name, their
+limit in words, and a predicate on a table. See ``consensus.common.self_checks.containers``.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
-"""A fast path for copies of messages that the replica holds, which with gossip are most messages.
+"""A fast path that discards duplicates of messages that the replica already holds.
 
-A copy costs no signature check and has no effect. All other messages are left to their handlers,
-untouched. Every copy could take the full path instead, with the same result:
-``tests/unit/explore/test_short_ways.py`` compares the two.
+With the option ``gossip``, every validator relays every vote, so most messages are duplicates. The
+simulator offers each message to ``count`` first. A duplicate costs no signature check and has no
+effect; all other messages are left to their handlers, untouched. Every duplicate could take the
+full path instead, with the same result: ``tests/unit/explore/test_short_ways.py`` compares the two.
 """
 
 from __future__ import annotations
@@ -41,6 +42,7 @@ class Copies:
             ballot = height.prepares if kind is Prepare else height.commits.get(copy.view)
             position = core.committee.positions.get(copy.sender, -1)
             held = None if ballot is None else ballot.votes.get(position)
+        # Comparing by identity is enough, because simulated nodes share message objects.
         if held is not message or not (is_decided or core.is_open):  # it may be buffered
             return MORE
         if core.transfer.due or core.catch_up.back_off.active:  # these act after any event

@@ -1,4 +1,9 @@
-"""The shared state of a QBFT replica's components, and QBFT's protocol hooks."""
+"""The shared state of a QBFT replica's components, and QBFT's protocol hooks.
+
+QBFT decides one block at a time. The *height* is that block's number, and a *round* is one attempt
+to decide it. The hooks are documented in ``consensus.common.core``, whose components call them.
+Rule numbers are those of ``consensus/qbft/README.md``.
+"""
 
 from __future__ import annotations
 

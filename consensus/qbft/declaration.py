@@ -1,4 +1,8 @@
-"""QBFT's ``Declaration``: its messages, terminology and proposer rule."""
+"""QBFT's ``Declaration``: its messages, terminology and proposer rule.
+
+Faults, checks and reports read the declaration instead of importing QBFT. They use PBFT's field
+names, so ``view`` is QBFT's round, and ``sequence`` the height of the block.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +67,7 @@ QBFT: Final = Declaration(
     contacts=_all_members,
     rounds=True,
     qbft_rules=True,
-    buffered=20,  # rule 14
+    buffered=20,  # early messages per sender: four types, at this height and four more (rule 14)
     evidence=KINDS,
     leaves_on_request=True,
     forensics=Forensics(_recall, blame),

@@ -1,4 +1,8 @@
-"""Messages that arrive before their height or round (rule 14)."""
+"""Buffers QBFT messages that arrive before their height or round (rule 14).
+
+A faster peer may already vote on the next block, or in a later round (field ``view``) of this one.
+Its messages are handled once this replica gets there. The buffer has a limit for each sender.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,10 @@ class EarlyMessages:
             self.kept.add(message)
 
     def drop_distant(self) -> None:
-        """Make room for the next heights after a diverged replica has gone back (rule 14)."""
+        """Drop messages that are too far ahead, after a state transfer has lowered the height.
+
+        That happens to a replica whose own state was wrong. It needs the room for the next heights.
+        """
         last = self.core.height + self.core.limits.heights_ahead
         self.kept.pick(lambda message: message.sequence <= last, lambda _message: False)
 

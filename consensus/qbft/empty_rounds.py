@@ -1,7 +1,9 @@
-"""Lets a simulator decide an empty block without exchanging its votes (``consensus.idle``).
+"""Lets a simulator decide an empty block without exchanging its votes, to save time.
 
-No message or timer reaches this code. The block and its certificate are those that round 0 would
-have produced, and the replica executes and checkpoints it like any other.
+An idle QBFT chain may produce empty blocks for days of simulated time. The simulator then collects
+a COMMIT from each replica through this class, and hands all of them the certificate. No message or
+timer reaches this code. The block and its certificate are those that round 0 would have produced,
+and the replica executes and checkpoints it like any other.
 """
 
 from __future__ import annotations

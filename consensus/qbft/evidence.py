@@ -1,4 +1,8 @@
-"""Verifiers for QBFT's kinds of misbehaviour (rule 15)."""
+"""Verifies accusations of misbehaviour against QBFT validators (rule 15).
+
+An accusation consists of signed messages, so a third party can check it. Each verifier returns
+``yes`` if they prove the accused guilty, else ``no``, with the reason. ``view`` is QBFT's round.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,7 @@ def keeps(change: RoundChange, vote: Commit) -> bool:
 
 
 def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
-    """A COMMIT, and a ROUND-CHANGE for a later round that omits the committed block."""
+    """Judge the claim that a validator's ROUND-CHANGE hid a block for which it had sent COMMIT."""
     vote, change = what.first, what.second
     if not isinstance(vote, Commit) or not isinstance(change, RoundChange) or what.proofs:
         return no("a COMMIT and a ROUND-CHANGE are wanted, and nothing else")

@@ -1,10 +1,10 @@
-"""Attribution of QBFT forks that span several rounds.
+"""Finds the validators that caused a QBFT fork across several rounds.
 
-Blocks were decided at one height in rounds r < r''. Take the first round after r whose proposal is
-not the block d that r decided. The quorum of ROUND-CHANGEs that justifies it shares f+1 members
-with the quorum of seals. Each of them had d prepared, so its ROUND-CHANGE had to name d. Those that
-name something older, or nothing, are guilty. If it is another block of round r, the PREPAREs behind
-that one show who prepared both.
+A fork needs more than f Byzantine validators. Suppose that round r decided the block d, and a later
+round decided another at the same height. Take the first round after r whose proposal is not d. The
+quorum of ROUND-CHANGEs that justifies it shares f+1 members with the quorum of COMMITs for d. Each
+of them had d prepared, so its ROUND-CHANGE had to name d. Those that name an older block, or none,
+are guilty. If they name another block of round r, its PREPAREs show who voted for both.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Relays other validators' messages across cut links (rule 20), and decided blocks (rule 23)."""
+"""Passes on other validators' messages, as Besu's QBFT does (rules 20 and 23).
+
+With the option ``gossip``, each proposal and vote is relayed, so it also reaches validators whose
+link to its author is cut. Without the option ``late_commits``, a validator that has left a round
+ignores that round's COMMITs. If the round decides anyway, that validator is sent the block.
+"""
 
 from __future__ import annotations
 
@@ -66,6 +71,8 @@ class Gossip:
     def resend(self, before: Status, now: Status) -> None:
         """Resend other members' messages that a peer at this height twice reported as missing."""
         core, current = self.core, self.core.agreement.current
+        # Each message that is stored here, with the masks from both STATUS that say if the peer has
+        # it.
         held: list[tuple[Message, bytes, bytes]] = [
             (change, before.view_changes, now.view_changes)
             for change in current.changes.values()
@@ -73,9 +80,9 @@ class Gossip:
         ]
         if before.view == now.view == core.view and before.slots and now.slots:
             old, new = before.slots[0], now.slots[0]
-            held += [(it, old.prepares, new.prepares) for it in current.prepares.votes.values()]
+            held += [(v, old.prepares, new.prepares) for v in current.prepares.votes.values()]
             commits = current.commits[core.view].votes.values()
-            held += [(it, old.commits, new.commits) for it in commits]
+            held += [(v, old.commits, new.commits) for v in commits]
         for message, *masks in held:
             position = core.committee.position(message.sender)
             has_it = position < 0 or any(in_mask(position, mask) for mask in masks)

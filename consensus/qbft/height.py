@@ -1,4 +1,7 @@
-"""A replica's proposals and votes for the height that is being decided."""
+"""A QBFT replica's proposals and votes for the *height* (block number) that is being decided.
+
+A height may take several rounds, which the code calls ``view``, as for PBFT.
+"""
 
 from __future__ import annotations
 
@@ -50,8 +53,8 @@ class Height:
         self.accepted_us: int | None = None
         """Local time at which ``proposal`` was accepted; None after a restart."""
         self.prepares: Ballot[Prepare] = Ballot()
-        kept = self.prepared.view if late_commits and self.prepared is not None else None
-        self.commits = {at: ballot for at, ballot in self.commits.items() if at == kept}
+        prepared_view = self.prepared.view if late_commits and self.prepared is not None else None
+        self.commits = {at: ballot for at, ballot in self.commits.items() if at == prepared_view}
         self.commits[view] = Ballot()
 
     def changes_for(self, view: View) -> dict[NodeId, RoundChange]:

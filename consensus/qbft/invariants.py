@@ -1,4 +1,10 @@
-"""QBFT's invariants (see ``consensus.common.self_checks.invariants``), and its durable promises."""
+"""Self-checks of a QBFT replica, which the simulator runs between events to find bugs early.
+
+``violations`` describes each way in which the replica's state is inconsistent, such as a quorum of
+*seals* (COMMITs) that it has not acted on. ``promises`` lists what the replica has committed itself
+to, and so must still know after a crash. Both read the components' private tables and change
+nothing. The checks that all protocols share are in ``consensus.common.self_checks.invariants``.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +80,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
 
 
 def _buffers(core: Core, *, is_open: bool) -> Iterator[str]:
-    early = [it for kept in core.agreement.early.kept._kept.values() for it in kept.values()]
+    """Check that stored messages are authentic, and that buffered ones are really early."""
+    early = [m for kept in core.agreement.early.kept._kept.values() for m in kept.values()]
     yield from common.forged(core, (*early, *core.agreement.current.changes.values()))
     for message in early:
         is_later = not is_open or (isinstance(message, Vote) and message.view > core.view)
@@ -84,6 +91,7 @@ def _buffers(core: Core, *, is_open: bool) -> Iterator[str]:
 
 
 def _votes(core: Core, current: Height) -> Iterator[str]:
+    """Check that the replica has taken every step that the votes at this height allow."""
     proposal, prepared, quorum = current.proposal, current.prepared, core.committee.quorum
     if proposal is not None and core.position not in current.prepares.votes:
         yield "accepted a proposal without a PREPARE (rule 5)"
@@ -101,6 +109,7 @@ def _votes(core: Core, current: Height) -> Iterator[str]:
 
 
 def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
+    """Check that the round is timed, that peers are followed, and that a proposer proposes."""
     options, committee = core.options, core.committee
     is_empty_due = options.empty_block_interval_us is not None and (
         core.view > 0 or EMPTY not in timers
@@ -110,9 +119,9 @@ def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
         yield "has something to decide, and no round timer (rule 10)"
     changes = current.changes.values()
     later = [change.view for change in changes if change.view > core.view]
-    most = len(later) if options.early_round_change else max(map(later.count, later), default=0)
-    if most >= (committee.weak_quorum if options.early_round_change else committee.quorum):
-        yield f"has not joined {most} others that ask for a later round (rule 11)"
+    ahead = len(later) if options.early_round_change else max(map(later.count, later), default=0)
+    if ahead >= (committee.weak_quorum if options.early_round_change else committee.quorum):
+        yield f"has not joined {ahead} others that ask for a later round (rule 11)"
     if core.leader != core.id or current.proposal is not None or not has_work:
         return
     present = sum(change.view == core.view for change in changes)
@@ -122,6 +131,7 @@ def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
 
 
 def _evidence(core: Core, current: Height, change: RoundChange) -> Iterator[str]:
+    """Check that this honest replica's own messages can't be used to convict it."""
     votes = [vote for ballot in current.commits.values() for vote in ballot.votes.values()]
     if seals := core.agreement.decisions.get(core.executed):
         votes += seals.commits
@@ -141,6 +151,6 @@ def _owed(core: Core, current: Height) -> list[Message]:
 
 def _relayed(core: Core, current: Height) -> list[Message]:
     """The messages of others that a peer in the replica's round may need (rule 20)."""
-    held: list[Message] = [it for it in current.changes.values() if it.view >= core.view]
+    held: list[Message] = [c for c in current.changes.values() if c.view >= core.view]
     held += (*current.prepares.votes.values(), *current.commits[core.view].votes.values())
     return [message for message in held if message.sender != core.id]

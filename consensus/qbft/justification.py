@@ -1,4 +1,10 @@
-"""Pure functions that validate ROUND-CHANGEs and justify proposals (rules 8 and 9)."""
+"""Pure functions that validate ROUND-CHANGEs and justify proposals (QBFT rules 8 and 9).
+
+A validator that gives up on a round (field ``view``) reports the block that it has prepared, if
+any. A decided block was prepared by a quorum, so every quorum of such reports shows it. A proposal
+after round 0 must therefore come with a quorum of reports, its *justification*, and must repeat the
+block that was prepared in the highest round among them.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Models the CPU time of executing a block before it is decided (rule 21); no state changes.
+"""Models the CPU time of executing a block before it is decided, as Besu does (rule 21).
 
-An event's messages leave, and its timers start, when all of its work is done. Work that must come
-after one of those is therefore an event of its own, started by a timer without delay.
+Only time is charged, by ``Compute`` effects; nothing is really executed. The simulator sends an
+event's messages, and starts its timers, only when all of that event's work is done. So work that
+must come after a send is made an event of its own, by a timer without delay.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The proposer's choice of block and proposal timing (rules 3 and 9)."""
+"""Decides which block a QBFT proposer proposes, and when (rules 3 and 9).
+
+In round 0 it builds a new block once the block interval has passed. In a later round it waits for a
+quorum of ROUND-CHANGEs, and must repeat the highest prepared block among them, if there is one.
+*Flow control* (``core.pacer``) makes new blocks smaller if recent ones were too slow.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +32,7 @@ class Proposer:
         )
         self._armed = False
         self._last_us: int | None = None
+        """When the last proposal was accepted."""
         self._due_us = 0
         """The earliest time at which the last accepted proposal could have been sent."""
         self._last_size = 0

@@ -1,4 +1,9 @@
-"""Recovery of QBFT's height and round from the vote log (rules 12 and 13)."""
+"""Rebuilds a QBFT replica's height and round after a restart (rules 12 and 13).
+
+The *vote log* is the file in which a replica records proposals, prepared blocks and round changes
+before it sends the messages that depend on them. Each message that it may have signed is shown to
+the sign guard (``guard.allows``), which from then on refuses to sign a conflicting one.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The QBFT replica: wires its components to message types and timers."""
+"""The QBFT replica: wires its components to message types and timers.
+
+See ``consensus/qbft/__init__.py`` for how the protocol works, and where each part lives.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +40,11 @@ from consensus.replica_state.promises import Promises
 from consensus.types import View
 
 MAX_SAMPLED_INTERVALS: Final = 128
-"""The longest capped round, in status intervals, whose expiries are skipped. A skip costs about
-three simulated rounds, so it is cheaper to skip between the expiries of longer ones."""
+"""The longest round, in status intervals, that the simulator treats as periodic idle activity.
+
+At its cap, a round's time-out repeats, so the simulator can skip many expiries at once. But it must
+first simulate about three rounds, so for longer rounds it is cheaper to skip between the expiries.
+"""
 
 
 class Replica(replica.Replica):

@@ -9,8 +9,8 @@ from consensus.messages import Request
 from consensus.types import Sequence, View
 
 EARLY_FORWARD_DIVISOR: Final = 8
-"""A proposer that joined after the genesis gets requests after this fraction of the request
-time-out. By then, one that has the requests has usually proposed them."""
+"""If the proposer is not one of the first validators, waiting requests are forwarded to it after
+the request time-out divided by this. By then, it has usually proposed those that it has."""
 
 
 class Requests(requests.Requests):
@@ -26,8 +26,11 @@ class Requests(requests.Requests):
 
     @property
     def wait_us(self) -> int:
-        """Shorter, once in each round, if the proposer joined after the genesis: a client learns of
-        that validator only from its next reply, and sends it nothing until then."""
+        """The time after which unproposed requests are forwarded.
+
+        It is shorter, once in each round, if the proposer joined after the genesis: a client learns
+        of that validator only from its next reply, and sends it nothing until then.
+        """
         core = self.core
         is_newcomer = core.leader not in core.configurations.at(0)
         if is_newcomer and core.quick_handover and self._forwarded_in != (core.executed, core.view):

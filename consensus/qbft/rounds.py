@@ -1,4 +1,10 @@
-"""Round changes: the round timer, ROUND-CHANGE messages and their quorum (rules 8 to 11)."""
+"""QBFT's round changes: the round timer, ROUND-CHANGE messages and their quorum (rules 8 to 11).
+
+A *round* (``view`` in the code) is one proposer's attempt to decide the block at the current
+*height*. If it takes too long, validators move to the next round, which has another proposer and
+twice the time, up to an optional *cap*. Each sends a ROUND-CHANGE with the block that it has
+prepared, so that a block which may have been decided is proposed again.
+"""
 
 from __future__ import annotations
 
@@ -130,13 +136,13 @@ class Rounds:
     def watch(self) -> None:
         """Arm the round timer if there is anything to decide, else cancel it."""
         core = self.core
-        wanted = core.may_vote and self.something_waits
-        if wanted and self.started_us is None:
+        is_needed = core.may_vote and self.something_waits
+        if is_needed and self.started_us is None:
             self.started_us = core.now_us
             is_fixed = core.view == 0 and not core.options.adaptive_timeout
             delay_us = self.timeout_us + (core.schedule.wait_us() if is_fixed else 0)
             core.set_timer(ROUND, 0 if self._is_skipped else delay_us)
-        elif self.started_us is not None and not wanted:
+        elif self.started_us is not None and not is_needed:
             self.started_us = None
             core.cancel_timer(ROUND)
 
@@ -234,6 +240,8 @@ class Rounds:
         if known is not None and known.view >= message.view:
             if known.view == message.view and known.digest_bytes != message.digest_bytes:
                 core.report("conflicting-round-change", known.header, message.header)
+            # Without ``remember_round``, a restarted peer may rightly ask for a lower round than
+            # before.
             if known.view == message.view or core.options.remember_round:
                 return
             changes = core.agreement.current.repeated
@@ -276,7 +284,7 @@ class Rounds:
         if self.core.options.early_round_change:
             self.follow()
             return
-        for view in sorted({it.view for it in self.core.agreement.current.changes.values()}):
+        for view in sorted({c.view for c in self.core.agreement.current.changes.values()}):
             self._follow_quorum(view)
 
     def _follow_quorum(self, view: View) -> None:
@@ -290,10 +298,10 @@ class Rounds:
         one with the highest prepared block; empty if there is no quorum yet (rule 9)."""
         core = self.core
         changes = core.agreement.current.changes_for(core.view)
-        wanted = [changes[id_] for id_ in core.committee.ids if id_ in changes]
-        if len(wanted) < core.committee.quorum:
+        chosen = [changes[id_] for id_ in core.committee.ids if id_ in changes]
+        if len(chosen) < core.committee.quorum:
             return ()
-        best = highest_prepared(wanted)
+        best = highest_prepared(chosen)
         if best is not None:
-            wanted = [best, *(change for change in wanted if change is not best)]
-        return tuple(wanted[: core.committee.quorum])
+            chosen = [best, *(change for change in chosen if change is not best)]
+        return tuple(chosen[: core.committee.quorum])

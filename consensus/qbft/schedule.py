@@ -1,4 +1,9 @@
-"""The time at which round 0 begins (rule 18), and the block times that are valid (rule 22)."""
+"""Decides when a QBFT height's first round begins, and which block times are valid (rules 18, 22).
+
+By default a block is proposed as soon as there is work. Some options model Besu instead, where each
+block is timed from its parent's timestamp, and empty blocks keep an idle chain growing. Without any
+of these options, ``is_used`` is false.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Stall diagnosis: describes what a QBFT replica needs to make progress."""
+"""Explains what a stalled QBFT replica is waiting for, for the report of a run that got stuck.
+
+An example is ``height 7, round 1: PREPAREs, with none yet from v1, v2 (rule 5)``.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +17,13 @@ def waits_for(core: Core) -> str:
     """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
     if core.halted:
         return Halted(f"nothing: halted, because {core.halted} (rule 15)")
-    found = _state(core) or _height(core)
+    missing = _state(core) or _height(core)
     if core.muted:
         reason = f"no vote ever again, because {core.muted}"
-        return f"{found}; {reason}" if found else Halted(f"nothing: {reason}")
+        return f"{missing}; {reason}" if missing else Halted(f"nothing: {reason}")
     if not core.votes:
-        return found or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
-    return found or Idle("nothing: no open request is known here")
+        return missing or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
+    return missing or Idle("nothing: no open request is known here")
 
 
 def _state(core: Core) -> str:

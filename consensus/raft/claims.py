@@ -1,6 +1,9 @@
 """The lemmas behind Raft's safety, stated as claims (rule 19; the paper's figures 2 and 3).
 
-They change nothing in a run. The check ``claims`` compares them across validators and restarts.
+A ``Claim(key, value, rule, scope)`` is an assertion that spans validators and restarts. The check
+``claims`` compares its value with earlier ones under the same key: for example, the rule ``grows``
+forbids a smaller value. Keys are private to a node, unless the scope is ``cluster``.
+``consensus.claims`` defines the rules. Claims change nothing in a run.
 """
 
 from __future__ import annotations

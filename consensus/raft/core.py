@@ -1,4 +1,8 @@
-"""The state that all roles share, the changes of role, and the election timer."""
+"""The state that all Raft roles share, the changes of role, and the election timer.
+
+A follower that hears from the leader grants it a *lease*: for the shortest election time-out, it
+ignores candidates. Rule numbers are those of ``consensus/raft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -80,6 +84,7 @@ class Core:
 
     def election_timeout_us(self) -> int:
         """A time-out of 1 to 2 times the minimum, varying by validator and term (rule 4)."""
+        # A hash takes the place of Raft's random number, so that runs can be repeated exactly.
         digest = digest_of("election", self.env.chain, self.env.id, self.log.term)
         return self.timeout_us + int.from_bytes(digest) % self.timeout_us
 

@@ -41,5 +41,7 @@ class Follower:
     def _reject(self, append: AppendEntries) -> None:
         """Reject an AppendEntries that doesn't fit the log, with a hint of where the logs agree."""
         core, last = self._core, self._log.last.index
+        # If this log is too short, suggest its end. If it conflicts, suggest the commit index, as
+        # committed entries are the same in all logs.
         guess = last if last < append.sequence else core.commit_index
         core.send(append.sender, AppendReply, append.sequence, success=False, match_index=guess)

@@ -136,6 +136,8 @@ class Leader:
         core, log = self._core, self._log
         stored = [self._durable_index, *(peer.match_index for peer in self.progress.values())]
         index = sorted(stored, reverse=True)[core.majority - 1]
+        # An entry of an earlier term may still be overwritten although a majority has it (the Raft
+        # paper's figure 8). It is committed only together with a later entry of this term.
         if index > core.commit_index and log.entries[index].term == log.term:
             self._claim_commit(index)
             core.commit(index)
@@ -149,7 +151,7 @@ class Leader:
         stored[core.env.id] = self._durable_index
         core.effects.extend(claims.counted(core.env.id, log, stored))
         entries = log.entries[core.commit_index + 1 : index + 1]
-        core.effects.extend(claims.committed(it) for it in entries if it.term == log.term)
+        core.effects.extend(claims.committed(e) for e in entries if e.term == log.term)
 
     # Sending
 

@@ -1,4 +1,7 @@
-"""The Raft replica: applies the rules on terms, and routes events to the roles."""
+"""The Raft replica: applies the rules on terms, and routes events to the roles.
+
+``view`` is Raft's term. Rule numbers are those of ``consensus/raft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -141,6 +144,7 @@ class Replica:
     def _on_rpc(self, rpc: Rpc) -> None:
         """Adopt a higher term (rules 1 and 5), and drop replies of a lower one (rule 2)."""
         core = self.core
+        # While the leader is alive, ignore candidates, so that one with a bad link can't depose it.
         if isinstance(rpc, RequestVote) and core.leader and rpc.view >= core.log.term:
             return  # rule 8
         is_pre_vote = isinstance(rpc, RequestVote) and rpc.pre_vote

@@ -1,7 +1,8 @@
-"""The committees of all known epochs, each proven by its predecessor (rules 27, 29).
+"""The committees of all known epochs, each proven by its predecessor (PBFT rules 27 and 29).
 
-The checkpoint that ends an epoch is signed by a quorum of that epoch's committee and names the next
-one. A node that trusts the genesis committee can thus verify all later ones without blocks.
+An *epoch* is the period in which one *committee* (set of validators) is in force. The checkpoint
+that ends an epoch is signed by a quorum of its committee, and names the next one. A node that
+trusts the genesis committee can thus verify all later ones without blocks.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from consensus.types import Committee, Sequence
 def boundary_after(sequence: Sequence, interval: int, window: int) -> Sequence:
     """The epoch's last slot for a committee change ordered at ``sequence``: the first checkpoint at
     or after ``sequence + window - 1`` (rule 27)."""
+    # Slots up to ``sequence + window - 1`` may be in progress already. The division rounds up.
     return -(-(sequence + window - 1) // interval) * interval
 
 

@@ -9,10 +9,11 @@ from consensus.types import NodeId
 
 
 class Observers(frozenset[NodeId]):
-    """A frozenset of the nodes that are expected to ask for blocks, which also follows the host.
+    """The nodes outside the committee that may ask for blocks: a frozenset with a live ``in``.
 
-    Protocols use it in two ways. Some copy or hash it once, and then have all ``expected`` nodes,
-    even before these get access. Others ask it each time, and ``in`` tells who has access now.
+    Users' protocols use this set in two ways. Some copy or hash it once; they get all ``expected``
+    nodes, even those that have no access yet. Others test each request with ``in``, which looks at
+    the host's ``current`` list, and so tells who has access now.
     """
 
     _current: Collection[NodeId]

@@ -1,4 +1,8 @@
-"""The part of a replica's state that must survive a crash (PBFT rule 23, QBFT rule 12)."""
+"""The part of a replica's state that must survive a crash (PBFT rule 23, QBFT rule 12).
+
+A replica that forgot what it had signed could contradict itself. To test recovery, the simulator
+compares a replica's ``Promises`` after each restart with the last durable ones before the crash.
+"""
 
 from __future__ import annotations
 

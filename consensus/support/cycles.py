@@ -1,4 +1,7 @@
-"""Frees finished objects without the garbage collector, which takes a tenth of a sweep's time."""
+"""Breaks reference cycles, so that finished objects are freed without the garbage collector.
+
+The collector would otherwise take a tenth of the time when many simulations run in a row.
+"""
 
 from __future__ import annotations
 

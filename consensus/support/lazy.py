@@ -1,7 +1,7 @@
 """Caches values that derive from an immutable object, at the first access.
 
-Does what ``functools.cached_property`` does, without the lock that it takes in Python 3.11: a
-simulation looks at some thousand new messages a second for the first time.
+It does what ``functools.cached_property`` does, without the lock that this takes in Python 3.11.
+The lock would be costly, because a simulation creates thousands of messages a second.
 """
 
 from __future__ import annotations

@@ -61,8 +61,12 @@ def alias_modules(package: str, moved: Mapping[str, str]) -> None:
 
 
 def moved_into(folder: str, names: str, *, source: str | None = None) -> dict[str, str]:
-    """The entries for modules that kept their ``names``, which spaces separate, and moved into
-    ``folder`` from its parent, or else from the package ``source``."""
+    """Build entries for ``alias_modules``, for modules that moved into ``folder`` under the same
+    name.
+
+    ``names`` are separated by spaces. The modules came from the package ``source``, by default the
+    parent of ``folder``: ``moved_into("a.b", "x")`` is ``{"a.x": "a.b.x"}``.
+    """
     if source is None:
         source = folder.rpartition(".")[0]
     return {f"{source}.{name}".removeprefix("."): f"{folder}.{name}" for name in names.split()}

@@ -50,7 +50,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a piece of a state is asked of one member alone",
         "liveness",
-        ((Sources, "ask", "if source not in before]", "if source in before]"),),
+        ((Sources, "ask", "if source not in asked_at_us]", "if source in asked_at_us]"),),
     ),
     (
         "a transfer that blocks overtake never ends",

@@ -1,7 +1,8 @@
 """The bounds of the pools, caches and indexes that PBFT and QBFT share (PBFT rule 32).
 
-Each bound holds between any two events. Besides limiting sizes, the bounds forbid entries for work
-that is done, so a leak shows at its first entry and not only at the cap.
+No peer may be able to exhaust a replica's memory, and the check ``bounded-memory`` tests that with
+these bounds. Each holds between any two events. Besides limiting sizes, the bounds forbid entries
+for work that is done, so a leak shows at its first entry and not only at the cap.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ class Bound(msgspec.Struct, frozen=True):
 
     containers: Mapping[str, Any]
     text: str
+    """The limit in words, for the report of a violation."""
     holds: Callable[[Any], object]
+    """Tests one container; the result is true if that is within the limit."""
     when_pruned: bool = False
     """Whether the bound applies only once a checkpoint has become stable since the boot."""
 
@@ -95,6 +98,7 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     """The limits on the containers of the components that PBFT and QBFT share."""
     yield from _of_transfer(core, ledger)
     yield per_peer("reported", core._reported, REPORTS_KEPT)
+    # The sign guard's keys are (message type, epoch, view, sequence).
     signed = {"guard.signed": core.guard._signed}
     yield Bound(
         signed,

@@ -1,8 +1,10 @@
-"""Invariants of the shared components, and helpers for those of the protocols.
+"""Invariants of the components that PBFT and QBFT share, and helpers for each protocol's own.
 
-An invariant holds between any two events, whatever peers send. Most say that no step is left undone
-once its condition holds. Resends and view changes make up for a missed step, so it would otherwise
-only slow the chain down. Only the simulator evaluates invariants, and doing so changes no state.
+An invariant holds between any two events, whatever peers send. Each function yields a description
+of every violation that it finds. Most invariants say that no step is left undone once its condition
+holds. Resends and view changes make up for a missed step, so such a bug would otherwise only slow
+the chain down, and go unnoticed. Some functions try a step on a copy of a component, to see what it
+would send. Only the simulator evaluates invariants, and doing so changes no state.
 """
 
 from __future__ import annotations
@@ -34,9 +36,12 @@ Timers = Collection[TimerKey]
 REHEARSAL_ODDS: Final = 8
 """The costlier invariants are evaluated at one in this many opportunities."""
 CONVERSATION_ODDS: Final = 61
-"""The odds for those that take several steps. A prime doesn't follow the period of any timer."""
+"""Invariants that simulate a whole exchange with a peer run at one in this many opportunities.
+
+The sample is chosen by the time modulo this number. A prime keeps it out of step with all timers.
+"""
 _CHOICES: Final = 1009
-"""The number of different conversations that the time selects among; also a prime."""
+"""The time modulo this prime selects the exchange that ``rehearsals`` simulates."""
 
 
 def promises(core: Core, **agreement: Any) -> Promises:
@@ -74,7 +79,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     if core.now_us % REHEARSAL_ODDS == 0:
         checkpoints = core.checkpoints
         tables = (checkpoints._ahead, *checkpoints._votes.values())
-        yield from forged(core, (it for table in tables for it in table.values()))
+        yield from forged(core, (vote for table in tables for vote in table.values()))
         yield from _unanswered(core)
         yield from _unforwarded(core)
     if is_sampled(core):
@@ -90,9 +95,9 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
 
 def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
     """Run ``step`` and return its effects, without adding them to the replica's output."""
-    own, core.out = core.out, []
+    pending, core.out = core.out, []
     step()
-    effects, core.out = core.out, own
+    effects, core.out = core.out, pending
     return effects
 
 
@@ -132,10 +137,10 @@ def _unanswered(core: Core) -> Iterator[str]:
     double._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
     effects = _effects(core, lambda: double.on_status(status))
     is_near = core.stable - status.executed <= core.parameters.window
-    supplied = [it.first for it in effects if type(it) is SupplyBlocks and it.first <= it.last]
+    supplied = [e.first for e in effects if type(e) is SupplyBlocks and e.first <= e.last]
     if is_near and status.executed + 1 < core.executed and supplied != [status.executed + 1]:
         yield f"would not send block {status.executed + 1} to {status.sender}, which lacks it"
-    sent = [type(it.message) for it in effects if type(it) is Send]
+    sent = [type(e.message) for e in effects if type(e) is Send]
     if status.stable < core.stable and StateProof not in sent:
         yield f"would not prove its stable checkpoint to {status.sender}, which lacks it"
     if status.executed > core.executed >= double._target:
@@ -149,11 +154,11 @@ def _unforwarded(core: Core) -> Iterator[str]:
     oldest = core.pool.unproposed(0)[: core.limits.forwards_kept]
     if oldest and core.active and core.leader != core.id:
         effects = _effects(core, _double(core.requests).timer_fired)
-        sent = [it.message for it in effects if isinstance(it, Send | Broadcast)]
+        sent = [effect.message for effect in effects if isinstance(effect, Send | Broadcast)]
         for request in oldest:
             if request not in sent:
                 yield f"would not forward request {request.number} of {request.sender}"
-        if not any(type(it) is SetTimer for it in effects):
+        if not any(type(effect) is SetTimer for effect in effects):
             yield "would forward waiting requests only once"
 
 
@@ -191,10 +196,9 @@ def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
     """Describe each client's oldest request that the pool marks as proposed, although none of the
     proposals in ``proposed`` contains it."""
     if oldest := core.pool.oldest():
-        batches = (it.batch.requests for it in proposed if it is not None and it.batch is not None)
-        known = {
-            (it.sender, it.number) for each in (core.pool.unproposed(0), *batches) for it in each
-        }
+        batches = (p.batch.requests for p in proposed if p is not None and p.batch is not None)
+        groups = core.pool.unproposed(0), *batches
+        known = {(request.sender, request.number) for group in groups for request in group}
         for client, number in sorted(oldest.items() - known):
             yield f"would neither propose nor forward request {number} of {client}"
 
@@ -210,12 +214,12 @@ def withheld(
     progress = core.view, core.active, core.stable, core.executed
     status = Status(core.chain, core.committee.epoch, peer, *progress, b"", b"", slots)
     effects = _effects(core, lambda: resend(status, status))
-    resent = [it.message for it in effects if type(it) is Send]
+    resent = [effect.message for effect in effects if type(effect) is Send]
     for message in owed:
         if message.sender != peer and message not in resent:
             yield f"would not resend {message.sender}'s {message.TYPE.upper()} if {peer} lacked it"
     if is_sampled(core):
-        current = [each for each in owed if each.sender != peer and each.slot()[0] == core.view]
+        current = [m for m in owed if m.sender != peer and m.slot()[0] == core.view]
         yield from _inexact(core, current, resend, status)
 
 

@@ -1,7 +1,9 @@
 """Invariants about the answers that a replica would give to a lagging peer (rules 17, 22 and 32).
 
 In a run, f other members answer too, and the peer asks again, so a wrong answer only costs time or
-bandwidth. Here an imagined peer questions a copy of the replica, in whatever state it has reached.
+bandwidth and would go unnoticed. Here an imagined peer questions a copy of the replica (the
+*source*), in whatever state it has reached. Each function in ``_CONVERSATIONS`` plays one such
+exchange, and yields a description of each wrong answer; its docstring states the right behaviour.
 """
 
 from __future__ import annotations
@@ -93,7 +95,8 @@ def wrong_answers(core: Core, choice: int) -> Iterator[str]:
 
 
 def _stuck(core: Core, peer: _Peer, height: Sequence, signature: bytes = _SIGNED) -> Iterator[str]:
-    """A peer that stays at ``height`` gets what it lacks from each member in f+1 of n intervals."""
+    """A peer stuck at ``height`` gets what it lacks in exactly f+1 of n status intervals, since the
+    members take turns to answer."""
     stable = min(core.stable, height)
     peer.report(height, stable=stable, signature=signature)
     blocks = proofs = 0
@@ -123,6 +126,7 @@ def _stuck_observer(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 def _checkpoint(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """A pending CHECKPOINT is resent exactly if two STATUS in a row lack it."""
     if core.checkpoints.next_boundary() in core.checkpoints.own:
+        # A mask with a bit for every member; the division rounds up.
         everyone = b"\xff" * -(-core.committee.n // 8)
         for mask, is_owed in (everyone, False), (b"", False), (b"", True), (everyone, False):
             peer.report(height, checkpoints=mask)
@@ -131,7 +135,7 @@ def _checkpoint(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 def _state(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """A state is served once per request, and it and later blocks are leased to who asks."""
+    """A piece of the state is served once per interval, and the state is retained for the asker."""
     assert core.store is not None
     if core.store.piece(core.stable, MANIFEST) is None:
         return
@@ -180,8 +184,10 @@ def _replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 def _rest(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
-    """An idle replica spares a quorum that confirms its state, and keeps notifying the others. It
-    asks everyone again once a peer is ahead, or the confirmations have expired."""
+    """An idle replica sends no STATUS to a quorum that confirms its state, but does to the others.
+
+    It sends to everyone again once a peer is ahead, or the confirmations have expired.
+    """
     if peer.source.catch_up.is_missing_something():
         return
     confirming, slots = core.others[: core.committee.quorum - 1], core.catch_up.slots()

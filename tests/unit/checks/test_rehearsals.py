@@ -24,7 +24,7 @@ LAPSES: dict[str, Edit] = {
     "would not send block": (catch_up, "_follows", "now.stable >=", "now.stable >"),
     "would not prove its stable": (catch_up, "_follows", "now.executed >=", "now.executed <"),
     "is ahead": (catch_up.CatchUp, "_claimed", "max(self._target, sequence)", "0"),
-    "repeated at once": (catch_up.CatchUp, "on_status", "core.now_us - soonest <", "0 >"),
+    "repeated at once": (catch_up.CatchUp, "on_status", "core.now_us - heard_us <", "0 >"),
     "would not forward": (Requests, "forward", "digest not in self", "digest in self"),
     "its forward timer": (Requests, "timer_fired", "self._due_us = None", "pass"),
     "intervals, instead of 2": (catch_up.CatchUp, "is_my_turn", "% n <", "% n <="),
