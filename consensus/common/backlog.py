@@ -39,7 +39,7 @@ class Backlog:
         self._transfer_us: Final = transfer_us
         self._goal = newest
         """The highest checkpoint that peers had attested when the timer last expired."""
-        self._least, self._least_us = newest - core.executed, core.now_us
+        self._min_lag, self._min_lag_us = newest - core.executed, core.now_us
         """The smallest lag behind the tip so far, and when it was reached."""
         self._tip_requests = 0
 
@@ -68,13 +68,13 @@ class Backlog:
         blocks stop arriving, or when the lag has not shrunk for the duration of a state
         transfer."""
         core, lag = self.core, newest - self.core.executed
-        if lag < self._least:
-            self._least, self._least_us = lag, core.now_us
+        if lag < self._min_lag:
+            self._min_lag, self._min_lag_us = lag, core.now_us
         if core.executed >= self._goal and (lag > 0 or not self._tip_requests):
             self._ask_for_tip()
         self._goal = newest
         wait_us = WAIT_INTERVALS * core.parameters.status_interval_us
-        is_gaining = core.now_us - self._least_us <= wait_us + self._transfer_us
+        is_gaining = core.now_us - self._min_lag_us <= wait_us + self._transfer_us
         return is_gaining and self._sources.quiet < WAIT_INTERVALS
 
     def _ask_for_tip(self) -> None:

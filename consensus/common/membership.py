@@ -55,7 +55,7 @@ class Membership:
         self._coming: Committee | None = None
         """The committee that ``scheduled`` will put in force."""
         self._unchanged = core.committee
-        """The cached result of ``_presumed``."""
+        """The cached result of ``_presumed_next``."""
         self.early: dict[NodeId, dict[Digest, Message]] = {}
         """Messages of the next epoch, verified, under a cap per sender (rule 32)."""
         self._early_peak = 0
@@ -172,7 +172,7 @@ class Membership:
         """Buffer a message of the next epoch, which faster peers have already entered."""
         if self._coming is None and not self.core.quick_handover:
             return
-        coming = self._coming or self._presumed()
+        coming = self._coming or self._presumed_next()
         if message.epoch != coming.epoch or message.sender not in coming:
             return
         kept = self.early.setdefault(message.sender, {})
@@ -182,7 +182,7 @@ class Membership:
         if self.core.authentic_of(coming)(message):
             kept[message.digest_bytes] = message
 
-    def _presumed(self) -> Committee:
+    def _presumed_next(self) -> Committee:
         """The next committee for a replica that has not executed the change yet: the current
         members, because a change leaves all others and their keys as they are."""
         current = self.core.committee

@@ -44,7 +44,7 @@ def check_parameters(parameters: Parameters) -> None:
     """Raise ``ConfigurationError`` for parameters with which no protocol can work."""
     if parameters.checkpoint_interval < 1:
         raise ConfigurationError("checkpoint_interval must be at least 1")
-    # With a smaller window, proposals would stall while each checkpoint collects its votes.
+    # With a smaller window, proposals could stall while each checkpoint collects its votes.
     if parameters.window < 2 * parameters.checkpoint_interval:
         raise ConfigurationError(
             f"window ({parameters.window}) must be at least twice checkpoint_interval "

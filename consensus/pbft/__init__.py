@@ -62,11 +62,11 @@ A replica whose own state differs from the one that a quorum signed (rule 11) do
 never votes again. Replicas see the ledger only through ``StateStore``. The validator keeps the
 last stable states as trees that share unchanged parts, so it sends and writes only differences.
 
-**Durability** (``recovery``, ``guard``; rules 23 and 24). A replica persists what a message
+**Durability** (``recovery``, ``sign_guard``; rules 23 and 24). A replica persists what a message
 promises before it sends the message; the order of effects ensures that. After a crash it learns
 from its log what it signed, and the guard refuses to sign a contradiction.
 
-**Membership** (``membership``, ``consensus/configurations``; rules 26 to 29). A change of the
+**Membership** (``membership``, ``configurations``; rules 26 to 29). A change of the
 committee is ordered like any request. If block c contains it, it takes effect after B, the first
 checkpoint behind all slots that the old committee may already have in progress. The primary fills
 the slots up to B with null batches. CHECKPOINT(B), signed by a quorum of the old committee, names

@@ -17,7 +17,7 @@ from consensus.types import Sequence, View
 Vote = PrePrepare | Prepare | Commit
 
 WINDOWS_KEPT: Final = 2
-"""The limit on buffered early messages per sender, as a multiple of the window."""
+"""For how many windows of slots each sender's early proposals and votes are buffered."""
 
 
 class FutureMessages(future.FutureMessages[Vote]):

@@ -283,7 +283,6 @@ class NormalCase:
         core = self.core
         for slot in list(core.slots.values()):
             proposal = slot.pre_prepare
-            # A vote may complete a decision and move the window, so the slot may be gone by now.
             if not core.active or proposal is None or core.slots.get(slot.sequence) is not slot:
                 continue
             if proposal.sender != core.id and core.position not in slot.prepares.votes:

@@ -34,7 +34,7 @@ class Proposer:
         self._next: Sequence = 1
         self._batch_armed = False
         self._last_proposal_us: int | None = None
-        self._large: Sequence = 0
+        self._cut_short: Sequence = 0
         """A proposal that was cut short by ``BATCH_BYTES``. The next one waits until it is
         executed, because several at once could take longer to send than the time-outs allow."""
         self._executing: tuple[int, int] | None = None
@@ -43,7 +43,7 @@ class Proposer:
     def begin_at(self, sequence: Sequence) -> None:
         """Set the next slot to propose, at the start of a view or epoch or after boot."""
         self._next = sequence
-        self._large = 0
+        self._cut_short = 0
 
     def skip_to(self, sequence: Sequence) -> None:
         """Skip the slots below ``sequence``, which are already decided."""
@@ -58,9 +58,9 @@ class Proposer:
     def propose_soon(self) -> None:
         """Propose now if a batch is full or the block interval has passed, else set a timer."""
         core = self.core
-        if not core.is_primary or not (len(core.pool) or self._fills):
+        if not core.is_primary or not (len(core.pool) or self._must_fill_epoch):
             return
-        if self._large > core.executed:
+        if self._cut_short > core.executed:
             return
         if self._executing is not None and core.pacer.is_limiting:
             return  # the limit is about to change
@@ -75,7 +75,7 @@ class Proposer:
             core.set_timer(BATCH, wait)
 
     @property
-    def _fills(self) -> bool:
+    def _must_fill_epoch(self) -> bool:
         """Whether slots up to the end of the epoch are still to be proposed (rule 27)."""
         boundary = self.core.boundary
         return boundary is not None and self._next <= boundary
@@ -150,7 +150,7 @@ class Proposer:
                 if in_flight and self._must_wait(in_flight, limit):
                     return
                 batch = Batch(core.clock_us, core.pool.select(limit))
-            elif self._fills:
+            elif self._must_fill_epoch:
                 batch = NULL_BATCH
             else:
                 break
@@ -170,9 +170,9 @@ class Proposer:
             core.normal.accept(slot, proposal)
             is_cut_short = len(core.pool) and 0 < len(batch.requests) < limit
             if is_cut_short and core.parameters.block_max_bytes is None:
-                self._large = proposal.sequence
+                self._cut_short = proposal.sequence
                 return
-            if not core.pool.fills_block(limit) and not self._fills:
+            if not core.pool.fills_block(limit) and not self._must_fill_epoch:
                 break
         if len(core.pool) and self._next <= core.high and not self._batch_armed:
             self._batch_armed = True

@@ -208,7 +208,9 @@ class Entrance:
         )
         for known in candidates:
             if known is not None and known.digest_bytes == message.digest:
-                if core.authentic(message) and self._may_have(message.sender, message.digest):
+                if core.authentic(message) and self._is_within_rate_limit(
+                    message.sender, message.digest
+                ):
                     core.send(message.sender, known)
                 return
 
@@ -218,13 +220,13 @@ class Entrance:
         batch = slot.known_batch(message.digest) if slot is not None else None
         if batch is None or not core.authentic(message):
             return
-        if not self._may_have(message.sender, (message.sequence, message.digest)):
+        if not self._is_within_rate_limit(message.sender, (message.sequence, message.digest)):
             return
         reply = core.sign(BatchReply(*core.origin, message.sequence, batch))
         if reply is not None:
             core.send(message.sender, reply)
 
-    def _may_have(self, asker: NodeId, what: Any) -> bool:
+    def _is_within_rate_limit(self, asker: NodeId, what: Any) -> bool:
         """Whether a peer's request for a batch or VIEW-CHANGE is within its rate limit."""
         core = self.core
         limit = 2 * (core.committee.n + core.parameters.window)

@@ -101,11 +101,11 @@ def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
     return effects
 
 
-def _double(component: Any) -> Any:
+def _trial_copy(component: Any) -> Any:
     """Copy a component with its dicts and sets, so that a trial step can't alter the original."""
-    double = copy(component)
-    vars(double).update({k: copy(v) for k, v in vars(component).items() if type(v) in (dict, set)})
-    return double
+    trial = copy(component)
+    vars(trial).update({k: copy(v) for k, v in vars(component).items() if type(v) in (dict, set)})
+    return trial
 
 
 def _transfer(core: Core) -> Iterator[str]:
@@ -116,9 +116,9 @@ def _transfer(core: Core) -> Iterator[str]:
             yield f"waits for a piece from {source}, which cannot supply it (rule 22)"
     # The members of a newly proven committee are asked only at the next step.
     if target is not None and not core.configurations.boundaries:
-        double = _double(sources)
-        double.asked.clear()  # its inner tables are the original's
-        if _effects(core, partial(double.ask, target.sequence, core.transfer._missing())):
+        trial = _trial_copy(sources)
+        trial.asked.clear()  # its inner tables are the original's
+        if _effects(core, partial(trial.ask, target.sequence, core.transfer._missing())):
             yield "has not asked a free source for a missing piece (rule 22)"
 
 
@@ -128,14 +128,14 @@ def _unanswered(core: Core) -> Iterator[str]:
     stored = list(core.catch_up._previous.values())
     if not stored:
         return
-    status, double = stored[core.executed % len(stored)], _double(core.catch_up)
-    double.back_off = copy(double.back_off)
-    double.back_off.end()
-    double.feed, double.leases = _double(double.feed), _double(double.leases)
-    double.feed.note(status)  # a FETCH-STATE may have named another height since
-    double.is_my_turn, double.resend = lambda _now: True, lambda _before, _now: None
-    double._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
-    effects = _effects(core, lambda: double.on_status(status))
+    status, trial = stored[core.executed % len(stored)], _trial_copy(core.catch_up)
+    trial.back_off = copy(trial.back_off)
+    trial.back_off.end()
+    trial.feed, trial.leases = _trial_copy(trial.feed), _trial_copy(trial.leases)
+    trial.feed.note(status)  # a FETCH-STATE may have named another height since
+    trial.is_my_turn, trial.resend = lambda _now: True, lambda _before, _now: None
+    trial._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
+    effects = _effects(core, lambda: trial.on_status(status))
     is_near = core.stable - status.executed <= core.parameters.window
     supplied = [e.first for e in effects if type(e) is SupplyBlocks and e.first <= e.last]
     if is_near and status.executed + 1 < core.executed and supplied != [status.executed + 1]:
@@ -143,9 +143,9 @@ def _unanswered(core: Core) -> Iterator[str]:
     sent = [type(e.message) for e in effects if type(e) is Send]
     if status.stable < core.stable and StateProof not in sent:
         yield f"would not prove its stable checkpoint to {status.sender}, which lacks it"
-    if status.executed > core.executed >= double._target:
+    if status.executed > core.executed >= trial._target:
         yield f"would not notice that {status.sender} is ahead"
-    if _effects(core, lambda: double.on_status(status)):
+    if _effects(core, lambda: trial.on_status(status)):
         yield "would answer a STATUS that is repeated at once"
 
 
@@ -153,7 +153,7 @@ def _unforwarded(core: Core) -> Iterator[str]:
     """Simulate the forward timer; describe each client's oldest request that isn't forwarded."""
     oldest = core.pool.unproposed(0)[: core.limits.forwards_kept]
     if oldest and core.active and core.leader != core.id:
-        effects = _effects(core, _double(core.requests).timer_fired)
+        effects = _effects(core, _trial_copy(core.requests).timer_fired)
         sent = [effect.message for effect in effects if isinstance(effect, Send | Broadcast)]
         for request in oldest:
             if request not in sent:
@@ -220,10 +220,10 @@ def withheld(
             yield f"would not resend {message.sender}'s {message.TYPE.upper()} if {peer} lacked it"
     if is_sampled(core):
         current = [m for m in owed if m.sender != peer and m.slot()[0] == core.view]
-        yield from _inexact(core, current, resend, status)
+        yield from _wrong_resends(core, current, resend, status)
 
 
-def _inexact(
+def _wrong_resends(
     core: Core, owed: list[Message], resend: Callable[[Status, Status], None], empty: Status
 ) -> Iterator[str]:
     """Simulate peers that report what this replica would, except for one kind of message. That kind

@@ -183,7 +183,7 @@ def _replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
             yield "would verify the proof of its stable checkpoint again (rule 32)"
 
 
-def _rest(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """An idle replica sends no STATUS to a quorum that confirms its state, but does to the others.
 
     It sends to everyone again once a peer is ahead, or the confirmations have expired.
@@ -226,5 +226,5 @@ _CONVERSATIONS: Final = (
     _state,
     _tip,
     _replays,
-    _rest,
+    _idle_back_off,
 )
