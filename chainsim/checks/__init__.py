@@ -1,4 +1,4 @@
-"""The checks of a run. ``suite`` lists them all, and is imported only by what runs checks."""
+"""The checks that judge a run. Start at ``suite``, which lists them all and is loaded on demand."""
 
 from typing import TYPE_CHECKING
 

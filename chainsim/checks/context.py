@@ -1,4 +1,9 @@
-"""Inputs of checks besides the trace: the run's configuration and the nodes' final state."""
+"""The inputs of checks besides the trace: the run's configuration and the nodes' final state.
+
+Each check gets the ``CheckContext`` when it is created, and a ``RunEnd`` when the run is judged. A
+*light observer* verifies proofs without keeping a ledger, an *entry node* relays a client's
+requests, and a *variant* is a user's subclass of a built-in protocol.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ class Watching(msgspec.Struct, frozen=True):
     """The accounts and parties whose balances and receipts it requests."""
     max_age_us: int
     parties: frozenset[str] = frozenset()
-    """The names that are no account, and so have no balance."""
+    """The subset of ``names`` that are parties, and so have no balance of their own."""
 
 
 class CheckContext(msgspec.Struct, kw_only=True, dict=True):
@@ -107,7 +112,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     plan: abc.Sequence[Submission] = ()
     """The steps that the scenario plans; empty if the run follows no plan."""
     places: abc.Sequence[Place | None] = ()
-    """The place of each step in the order of the plan; None if it is unordered."""
+    """The dependencies of each step of ``plan`` on earlier steps; None if it has none."""
     price_days: Mapping[DvpPropose, datetime.date] = {}
     """The business day for which each planned or typed trade was priced, where that is known."""
     node_of: Callable[[NodeId], object] = lambda _id: None
@@ -125,8 +130,8 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     entry_nodes: dict[NodeId, tuple[NodeId, ...]] = {}
     """The entry nodes of each honest client that sends through any."""
     fails_harmless_omissions: bool = False
-    """Whether a variant fails for omitting a message even if no harm shows. The finds of release
-    0.17.0 need this, because shrinking has removed any harm from them."""
+    """Whether a variant fails for omitting a message even if no harm shows. Failing scenarios that
+    release 0.17.0 saved need this, because minimising them has removed any harm."""
 
     @lazy
     def roster(self) -> Roster:
@@ -145,11 +150,11 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
         return has_turned or any(fault.makes_hostile() for fault in self.faults)
 
     def dishonest_entry_node(self, via: NodeId | msgspec.UnsetType) -> NodeId | None:
-        """The entry node ``via`` of a client's result, if the protocol can't vouch for its word."""
+        """The entry node ``via`` of a client's result if it is not honest; otherwise None."""
         return None if via is msgspec.UNSET or via in self.honest else via
 
     def availability(self, fault: Callable[[int], Fault]) -> Availability:
-        """A new model of this run's network; ``fault`` looks up a fault by its index."""
+        """A new tracker of which clients can be served; ``fault`` looks up a fault by its index."""
         return Availability(
             self.committee,
             self.honest,
@@ -245,6 +250,6 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     def without_ledgers_of(self, nodes: Collection[NodeId]) -> RunEnd:
         return msgspec.structs.replace(
             self,
-            ledgers={id_: it for id_, it in self.ledgers.items() if id_ not in nodes},
-            entries={id_: it for id_, it in self.entries.items() if id_ not in nodes},
+            ledgers={id_: ledger for id_, ledger in self.ledgers.items() if id_ not in nodes},
+            entries={id_: state for id_, state in self.entries.items() if id_ not in nodes},
         )

@@ -1,4 +1,8 @@
-"""Helpers for checks that read replies, receipts and the executed chain."""
+"""Helpers for checks that read replies, receipts and the executed chain.
+
+Every validator executes each block, but most checks want to see it only once; ``Chain`` arranges
+that. After a fork, one *branch* counts as the run's chain, and the blocks of others are *rivals*.
+"""
 
 from __future__ import annotations
 
@@ -110,7 +114,9 @@ class Chain:
         self.followers: Iterable[Callable[[Executed, Block], None]] = []
         """The receivers of the blocks of ``branch``."""
         self._tips: Final[dict[NodeId, Digest]] = {}
-        self._on_all_branches: Final = [it for it in checks if isinstance(it, BlockProperty)]
+        self._on_all_branches: Final = [
+            check for check in checks if isinstance(check, BlockProperty)
+        ]
         for check in self._on_all_branches:
             check.branch = self.branch
 
@@ -151,10 +157,10 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
 
 
 def miscalculated(record: Diverged) -> Iterator[Outcome]:
-    """The results in a diverged validator's block that differ from the correct ones."""
-    for own, correct in zip(record.block.receipts, record.correct.receipts, strict=True):
-        if (own.code, own.detail) != (correct.code, correct.detail):
-            yield Outcome(own.code, own.height, own.index, own.detail)
+    """The results that differ from the correct ones in a block that a validator miscalculated."""
+    for wrong, correct in zip(record.block.receipts, record.correct.receipts, strict=True):
+        if (wrong.code, wrong.detail) != (correct.code, correct.detail):
+            yield Outcome(wrong.code, wrong.height, wrong.index, wrong.detail)
 
 
 def body_in(request: Request) -> Body | None:

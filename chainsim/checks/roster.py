@@ -1,8 +1,8 @@
 """Tells checks and results who takes part in a run, and who is still honest.
 
-Nodes and clients join while the run goes on, and a validator is honest until its first hostile
-fault begins. The roster changes its collections in place, so a reader keeps a reference and never
-a copy. A reader that derives state from them registers a callback.
+Nodes and clients join while the run goes on, and a validator is honest until a fault *turns* it
+Byzantine. The roster changes its collections in place, so a reader keeps a reference and never a
+copy. A reader that derives state from them registers a callback.
 """
 
 from __future__ import annotations

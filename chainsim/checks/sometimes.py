@@ -34,7 +34,7 @@ HIDDEN: Final = (
     "state-transfer",
     "timeout",
 )
-"""Events that an opaque protocol doesn't show, so that they can't be required of it."""
+"""Events that can't be required of an opaque protocol, whose messages the checks can't read."""
 NOT_APPLICABLE: Final = "not applicable to this protocol"
 
 COVERAGE: Final = SOMETIMES
@@ -96,12 +96,14 @@ class Sometimes(Check):
         names = tuple(name for name in context.sometimes if name not in self._hidden)
         self._is_applicable: Final = bool(names) or not self._hidden
         self._advised: Final = set(context.advisory.sometimes)
+        """The events of ``expect.advisory``, whose absence is reported but fails nothing."""
         self._advised.difference_update(hidden_events(self._advised, context.protocol))
         self._misses_advised = False
         names = (*names, *self._advised)
         self._events: Final = Events()
         self._missing = {name for name in names if name in COVERAGE}
         self._missing_names = {name for name in names if name not in COVERAGE}
+        """The awaited protocol milestones and fault kinds; ``_missing`` has the other events."""
         self._idle: dict[str, str] = {}
         """Fault kind -> the reason why the fault had no effect."""
         self._seen: list[str] = []
@@ -166,6 +168,7 @@ def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
 
 
 def _own_name(record: Record) -> str:
+    """The milestone that a record reports, or the kind of a fault that had an effect, or ""."""
     if type(record) is Reached:
         return record.event
     if type(record) is FaultTouched and record.touched:

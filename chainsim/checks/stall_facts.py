@@ -1,4 +1,8 @@
-"""The observations about a stall of an opaque protocol, as they appear in ``--json``.
+"""The data types that describe a stall of an opaque protocol, as they appear in ``--json``.
+
+A *stall* is an overlong wait for progress. An *opaque* protocol is one whose messages the checks
+can't interpret, so they list what they observed instead of naming a cause. A *claim* is a value
+that such a protocol declares to the checks, and a *token* stands for a batch of requests.
 
 Times are virtual microseconds. *Recent* means from ``StallFacts.recent_us`` on. A *working*
 validator is honest and running.

@@ -1,4 +1,8 @@
-"""Runs a user's own check: shows it blocks, votes and view changes, and records its failures."""
+"""Runs a user's own check: shows it blocks, votes and view changes, and records its failures.
+
+The user subclasses ``chainsim.Check`` and defines any of the *hooks* ``on_block``, ``on_vote`` and
+``on_view_change``. This adapter converts trace records to the simple values that the hooks take.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,7 @@ class UsersCheck(ChainProperty):
         assert self.context.genesis is not None
         self._check = self._guard.call(find_check(self.name))
         self._calls = Counter[str]()
-        # The suite's audit may book several blocks at once, and is idle in a run without assets.
+        # Keep separate books: the suite's may be several blocks ahead, or unused without assets.
         self._audit = Audit(self.context, self.context.genesis, (), trusts_queue=True)
         self._early: dict[Sequence, tuple[Executed, Block]] = {}
         """Blocks that were reported before their predecessors, by height."""
@@ -53,7 +57,8 @@ class UsersCheck(ChainProperty):
         self._to_repeat = deque(self._steps)
 
     def restarted(self) -> UsersCheck:
-        """A new instance of the user's class gets the earlier votes between the new blocks."""
+        """Start over on another branch of a fork, with a new instance of the user's class. It is
+        shown the earlier votes again, in order of time among that branch's blocks."""
         if "on_block" in self._hooks:
             self.findings, self._breaches = [], 0
             self._begin()
@@ -141,7 +146,7 @@ class UsersCheck(ChainProperty):
             return
         self._calls[hook] += 1
         self._check._on_failure = partial(self._fail, record)  # noqa: SLF001  (hidden from users)
-        self._has_raised = True
+        self._has_raised = True  # Stays set if the hook raises.
         if self._guard.call(getattr(self._check, hook), event) is not None:
             raise ReturnedValue(
                 f"{hook} of the check {self.name} must not return or yield a value; "

@@ -27,7 +27,8 @@ class BareChain:
     def request(
         self, party: str, number: int, operation: bytes, cosigners: Iterable[str]
     ) -> Request:
-        """A request under the parties' current keys. Its sender co-signs only with a new key."""
+        """An unsigned request that names the parties' current public keys. If the sender is also a
+        cosigner, as in a key rotation, that entry names its next key."""
         cosignatures = tuple(
             [CoSignature(id_, self._key(id_, is_new=id_ == party), b"") for id_ in cosigners]
         )

@@ -1,4 +1,8 @@
-"""The run without faults, with which ``expect.beside`` compares a run."""
+"""The *baseline* of a run: the same scenario and seed, but without faults ("undisturbed").
+
+With the setting ``expect.beside``, a run is compared with its baseline to show what the faults
+cost. Studies that try many faults on one scenario share a single baseline.
+"""
 
 from __future__ import annotations
 
@@ -32,8 +36,9 @@ def is_comparison(figure: str) -> bool:
 
 
 def for_expectations(scenario: Scenario) -> BaselineUse:
-    """The use of the baseline by a caller that shows no comparison, but judges expectations."""
-    is_read = any(is_comparison(it.name) for it in scenario.expect.with_advisory().metric)
+    """How to get the baseline if only expectations are judged: skip it unless one of them needs
+    it."""
+    is_read = any(is_comparison(metric.name) for metric in scenario.expect.with_advisory().metric)
     return "own" if is_read else "unread"
 
 

@@ -1,4 +1,17 @@
-"""Builds a single-use simulation from a scenario: ``build(load("quick")).run()``."""
+"""Builds a single-use simulation from a scenario: ``build(load("quick")).run()``.
+
+A ``Simulation`` joins three parts. The *world* executes nodes, network and faults, and emits trace
+records. The *suite* of checks reads those records to find violations, and the *measurement* reads
+them to compute figures. A run then has up to four phases:
+
+1. ``run`` simulates until the duration ends, or until the run has *settled*: no work is left.
+2. If work is left, ``seal`` freezes the figures and the digest (the hash of the trace).
+3. ``conclude`` simulates on without new load, to tell a slow network from one that is stuck.
+4. ``finish`` judges the run, and may compare it with its *baseline*: the same run without faults.
+
+An *external* protocol runs in a child process, which ``session`` talks to. A fault *turns* a
+validator when it makes it Byzantine; the checks' *roster* lists who is honest.
+"""
 
 from __future__ import annotations
 
@@ -72,29 +85,41 @@ class Simulation(Setup):
         has_checks: bool = True,
         baseline: BaselineUse = "own",
     ) -> None:
-        """``hostile`` names the Byzantine validators (None: derive them). ``further``, ``baseline``
-        and ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
-        ``measurement``. Without ``has_checks``, use only that and ``world``."""
+        """Assembles the world, the checks and the measurement, without running anything.
+
+        ``hostile`` names the Byzantine validators (None: derive them from the faults). ``memo`` is
+        a cache of executed blocks that the validators share. ``further``, ``legacy``, ``baseline``,
+        ``verify_own`` and ``has_checks`` are as in ``build``; the others as in ``Setup``. If
+        ``world`` runs real processes, only ``measurement`` can be used.
+        """
         super().__init__(scenario, recorder, world, genesis, legacy, plan)
         scheme, is_simulated = self.keys.scheme, self.world.KIND == "simulated"
+        # A signature that this process has just made is valid, so verifying it would only cost
+        # time. Signatures from other processes get no such trust.
         if isinstance(scheme, Ed25519Scheme) and is_simulated and not verify_own:
             scheme.vouch_to(self.verifier)
         self.recorder: Final = recorder
         self.memo: Final = memo
         self.baseline_use: Final = baseline
         self.given_baseline: Callable[[], Reference | None] | None = None
-        """A function that supplies the baseline at the end. If it can't, a second run does."""
+        """A function that supplies the baseline at the end. If it returns None, one is run."""
         self.checks_determinism = True
         """Whether the events of an external protocol may be repeated at the end, as a test."""
         self._has_settled_early = False
         """Whether ``run_before`` has reached the point at which ``run`` would have stopped."""
         self.world.add_faults(scenario.faults)
+        # The checks hold only honest validators to the protocol. Counting one as honest until it
+        # turns keeps its earlier votes under scrutiny. Real processes and external protocols can't
+        # do that: they must know the Byzantine validators before they start.
         can_turn = is_simulated and self.session is None and legacy.honest_until_turned
         self._follows_turns: Final = hostile is None and can_turn
         """Whether a validator is honest until a fault turns it, or is classified in advance."""
         if self._follows_turns:
+            # Scheduled clock errors are judged together and in advance, not when each begins.
             hostile = frozenset(clocks_apart(scenario))
-            recorder.subscribe(FaultChanged, self._on_fault)  # before any reader of the roster
+            # Subscribers are called in order. Subscribing first updates the roster before any
+            # check reads it.
+            recorder.subscribe(FaultChanged, self._on_fault)
         elif hostile is None:
             hostile = hostile_validators(self.world, scenario, self._dry_run)
         if self.session is not None:
@@ -104,13 +129,17 @@ class Simulation(Setup):
         schedule_plan(self)
         self.context: Final = check_context(self, self.honest_clients())
         self.context.roster.turn(0, hostile)
+        # A user's protocol class names each decided batch by its digest. If it misunderstands that
+        # interface, say so plainly, instead of reporting the mistake as a safety violation.
         names_digests = self.session is None and scenario.consensus.protocol not in PROTOCOLS
         if names_digests and scenario.expect.safety != "ignore":
             DigestGuard(self.context).listen(self.world.recorder)
-        audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
+        # Without assets there is nothing for the money checks to audit. A deployed network brings
+        # its own genesis, which may hold assets that the scenario doesn't mention.
+        audited = genesis is not None or has_assets(scenario)
         usual = checks_of(self.context.protocol, has_assets=audited) if has_checks else ()
-        own = scenario.expect.checks or ()
-        self.suite: Final = CheckSuite(self.context, (*usual, *further, *own))
+        users_checks = scenario.expect.checks or ()
+        self.suite: Final = CheckSuite(self.context, (*usual, *further, *users_checks))
         self.measurement: Final = Measurement(
             scenario,
             self.world,
@@ -121,9 +150,13 @@ class Simulation(Setup):
             scheme,
         )
         self.measurement.listen(recorder)
+        # The dispatcher releases each planned transaction once those that it depends on have
+        # results, so it must follow the ledger.
         connect_dispatcher(
             self, self.context, recorder, self.measurement.service.absences.users.add
         )
+        # Nodes with a standby site get their own view of who can be served. If they shared the
+        # measurement's, measuring a run could change it.
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -135,6 +168,7 @@ class Simulation(Setup):
         self._message_cap: Final = MessageCap(self.world, self.suite)
 
     def _on_fault(self, record: FaultChanged) -> None:
+        """Tells the checks that a fault has begun which makes its validators Byzantine."""
         if record.active and turns_validators(self.scenario, self.world.faults.fault(record.index)):
             were_arrivals_recorded = bool(self.recorder.arriving)
             self.context.roster.turn(record.at_us, record.nodes)
@@ -162,6 +196,7 @@ class Simulation(Setup):
         self.context.faults = scenario.faults
 
     def _inform_standbys(self) -> None:
+        """Feeds the trace to the logic that moves failed nodes to their standby sites."""
         standbys = self.world.faults.standbys
         if standbys.hosts:
             standbys.availability.subscribe(self.world.recorder, standbys.availability.follow)
@@ -170,6 +205,8 @@ class Simulation(Setup):
         """Runs the part of ``run`` that precedes ``at_us``."""
 
         def is_over() -> bool:
+            # Remember an early end. Otherwise ``run`` would go on from here, further than an
+            # uninterrupted run does.
             self._has_settled_early = self.may_stop()
             return self._has_settled_early
 
@@ -187,16 +224,17 @@ class Simulation(Setup):
         self.scenario = scenario
         self.judge_by(scenario)
         self.world.add_faults(scenario.faults)
-        if scenario.faults:  # a run waits for them
+        if scenario.faults:  # A run never settles while a fault is still to come.
             self._has_settled_early = False
 
     def run(
         self, progress: Callable[[Progress], None] | None = None, *, until_failed: str = ""
     ) -> RunResult:
-        """Runs until no work is left or the duration ends, then settles open requests.
+        """Runs until no work is left or the duration ends, then gives open requests time to finish.
 
-        Exceptions from ``progress`` propagate; ``finish("interrupted")`` gives a partial result.
-        So does the violation of the check ``until_failed``, which ends the run.
+        ``until_failed`` names a check whose violation ends the run at once, with a partial result.
+        Exceptions from ``progress`` propagate; ``finish("interrupted")`` then gives a partial
+        result.
         """
 
         def has_failed() -> bool:
@@ -207,6 +245,7 @@ class Simulation(Setup):
 
         self._progress = progress
         self.enable_shortcuts()
+        # A run keeps many objects alive, which the garbage collector would scan again and again.
         with gc_disabled():
             if not self._has_settled_early:
                 self.world.run(self.scenario.duration, stop=is_over, progress=progress)
@@ -217,7 +256,9 @@ class Simulation(Setup):
     def enable_shortcuts(self) -> None:
         """Speeds up a run whose faults are all known, without changing its result."""
         self.world.faults.expect_no_more()
-        if self.session is None:  # its instances share the child, so events must keep their order
+        # Look-ahead lets a node process its queue before other nodes' earlier events. The nodes of
+        # an external protocol share one child process, so their events must keep their order.
+        if self.session is None:
             self.world.enable_look_ahead()
         else:
             self.world.scheduler.chunk = EXTERNAL_CHUNK
@@ -226,6 +267,7 @@ class Simulation(Setup):
         """Whether the run may end now, before its duration is over."""
         if self.scenario.stop_early is False or not self.settled():
             return False
+        # A pause in the load also looks settled, so wait until the load is known to have ended.
         return not self.scenario.ends_with_load or self.measurement.load_end_us() is not None
 
     def settled(self) -> bool:
@@ -233,14 +275,18 @@ class Simulation(Setup):
         election is pending."""
         if not self.world.settled() or self.suite.is_waiting() or self._holds_faked_request():
             return False
+        # An idle network without a leader hasn't recovered yet. But wait for the election only if
+        # some quorum is connected, since it could never end otherwise.
         connectivity = self.suite.cluster.connectivity
         return not (awaits_election(self.world, connectivity.is_cut) and connectivity.quorums())
 
     def _holds_faked_request(self) -> bool:
         """Whether honest validators may yet execute a request whose client no longer waits,
         because a coalition has faked its result."""
-        attacks = (it.traits for it in self.scenario.faults if isinstance(it, ByzantineFault))
-        if not any(it.CENSORS and it.ONLY_DECEIVES_CLIENTS for it in attacks):
+        attacks = (
+            fault.traits for fault in self.scenario.faults if isinstance(fault, ByzantineFault)
+        )
+        if not any(attack.CENSORS and attack.ONLY_DECEIVES_CLIENTS for attack in attacks):
             return False
         rows = self.measurement.log.rows.values()
         return holds_requests(self.world) and any(row.is_faked for row in rows)
@@ -251,6 +297,8 @@ class Simulation(Setup):
         settled = self.settled()
         self.world.close()
         if not settled or self._wants_more():
+            # A request that is open now may be merely slow, and only more time can show that. Take
+            # the figures first, so that they describe the scenario's own duration.
             self._closing = self._read()
             self.seal()
             self.world.run(NEVER_US, stop=self._decided, progress=self._progress)
@@ -261,33 +309,40 @@ class Simulation(Setup):
         """Freezes the run's trace digest and measurements; later events reach only the checks."""
         self.measurement.seal("settled" if self.settled() else "duration", self.world.now_us)
         self.measurement.checkpoints.seal(self.context.node_of)
-        self._inform_standbys()  # nodes still move, but sealing ends all subscriptions
+        self._inform_standbys()  # Sealing ends all subscriptions, but nodes must still move.
 
     def _decided(self) -> bool:
+        """Whether the extra time after the scenario's end has given the checks their verdicts."""
         world, cluster = self.world, self.suite.cluster
         needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_decide()
+        # Don't blame the protocol for a stall that a fault's end will cure. Faults that end very
+        # late (``distant``) are awaited only if the service can't recover without that.
         if world.faults.is_pending() or (world.faults.distant and needs_repair):
             return False
+        # With time-outs that are far too short, nodes could exchange messages almost without end.
         if self._message_cap.is_exceeded():
             return True
         return not self._wants_more() if self.settled() else self.suite.is_decided(world.now_us)
 
     def _wants_more(self) -> bool:
+        """Whether any check needs more simulated time to reach a verdict."""
         return self.suite.wants_more(self.world.now_us, final_state.standings(self.world))
 
     def _read(self) -> Reading:
+        """Takes a snapshot of the nodes' states and the message counts."""
         world = self.world
+        # After a fork, the result describes one chain, so leave out the nodes on other branches.
         left_out = self.measurement.choose_branch()
         end = final_state.read(world, self.context.honest, left_out)
         return Reading(world.now_us, end, world.messages())
 
     def _dry_run(self, recorder: Recorder, is_resolved: Callable[[], bool]) -> None:
         """Runs the scenario without checks, to find which validators the faults hit."""
-        same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
-        if same.session is not None:  # this run doesn't know yet which nodes are honest
-            same.session.on_invariant = None
-        same.world.run(self.scenario.duration, stop=lambda: is_resolved() or same.may_stop())
-        same.release_child()
+        trial = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
+        if trial.session is not None:  # Invariants bind only honest nodes, which aren't known yet.
+            trial.session.on_invariant = None
+        trial.world.run(self.scenario.duration, stop=lambda: is_resolved() or trial.may_stop())
+        trial.release_child()
 
     def verdicts(self) -> tuple[CheckResult, ...]:
         """The results of the checks now, without the figures and extra runs of ``finish``."""
@@ -296,10 +351,13 @@ class Simulation(Setup):
     def finish(self, ended: Ending) -> RunResult:
         """Evaluates the run in its current state, after running any baseline. Call it once."""
         if ended == "interrupted":
+            # The world was never closed, so the faults haven't reported their effects yet.
             self.world.emit_fault_outcomes()
         baseline = self._baseline() if ended != "interrupted" else None
         last = self._read()
         result = self.measurement.judge(ended, self._closing or last, last, baseline)
+        # An external protocol may read a clock or draw random numbers. Its seed would then not
+        # reproduce this result, and the user must be warned.
         if self.session is not None and self.checks_determinism and ended != "interrupted":
             has_failed = any(not check.ok and check.kind != "coverage" for check in result.checks)
             is_violated = result.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS)
@@ -312,6 +370,7 @@ class Simulation(Setup):
         return result
 
     def _baseline(self) -> Reference | None:
+        """The run without faults to compare with; None if no comparison is wanted."""
         if self.scenario.expect.beside is None or self.baseline_use == "unread":
             return None
         if self.given_baseline is not None and (given := self.given_baseline()) is not None:
@@ -329,6 +388,7 @@ class Simulation(Setup):
         self.recorder.forget_subscribers()
         self.nodes.discard()
         suite = self.suite
+        # These objects refer to each other, and would otherwise stay until a garbage collection.
         break_cycles(*suite.checks, suite.cluster, suite, self.measurement, self.world, self)
 
     def honest_clients(self) -> Mapping[NodeId, str]:
@@ -338,6 +398,7 @@ class Simulation(Setup):
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
         """The execution cache for a validator; read-only once it is Byzantine."""
+        # Honest validators reuse the cached results, so an attacker must not be able to write them.
         honest = self.context.honest
         return None if self.memo is None else GuardedMemo(self.memo, lambda: id_ in honest)
 
@@ -382,13 +443,15 @@ def build(
 ) -> Simulation:
     """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
-    ``memoise`` executes each block once for all validators that never rebooted, as runs and sweeps
-    do; ``replay-from-genesis`` is then the second execution. ``plain`` disables the fast path for
-    messages, as mutants do. ``further`` names optional checks, such as ``("specification",)``.
-    ``legacy`` is for the replay of an earlier release's run. ``baseline`` matters only under
-    ``expect.beside``. ``verify_own`` also verifies the Ed25519 signatures that this simulation has
-    made, which are valid by construction; all others are always verified. Without
-    ``has_checks``, only the simulation's ``world`` and ``measurement`` can be used.
+    - ``memoise`` executes each block once for all validators that never rebooted. The check
+      ``replay-from-genesis`` then provides the independent second execution.
+    - ``plain`` disables the replicas' fast path for messages.
+    - ``further`` names optional checks, such as ``("specification",)``.
+    - ``legacy`` restores an earlier release's behaviour, to replay one of its runs.
+    - ``baseline`` says how to get the run without faults, if ``expect.beside`` asks for it.
+    - ``verify_own`` also verifies the Ed25519 signatures that this simulation has made, which are
+      valid by construction. All others are always verified.
+    - Without ``has_checks``, only the simulation's ``world`` and ``measurement`` can be used.
     """
     memo = ExecutionMemo() if memoise else None
     with gc_disabled():
@@ -402,6 +465,8 @@ def build(
             baseline=baseline,
             has_checks=has_checks,
         )
+    # The fast path bypasses ``handle``. An observer of events would miss those messages, and a
+    # mutant (a deliberate bug) in ``handle`` could go unnoticed.
     simulation.world.plain = (
         plain or simulation.nodes.observe is not None or not code_is_unpatched()
     )

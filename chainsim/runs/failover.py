@@ -1,7 +1,10 @@
-"""Measures failover time: the gap in a probe client's results when a leader crashes.
+"""Estimates a network's yearly downtime, by simulating how long it takes to replace a leader.
 
-The probe keeps the scenario's protocol, settings, network and hardware. It replaces the genesis,
-workload and faults.
+For each way in which leaders can fail, a small *probe* scenario sends steady requests and crashes
+the leader. The longest gap between results is the failover time. The probe keeps the scenario's
+protocol, settings, network and hardware, and replaces its genesis, workload and faults.
+
+A *unit* is something that fails as a whole, and takes one or more validators with it.
 """
 
 from __future__ import annotations
@@ -92,6 +95,8 @@ def yearly_downtime(
     quorum = no_quorum(ids, units, scenario.seed, bound, standbys)
     no_leader = leaderless_hours(ids, leaders, units, halt, standbys)
     rules = conduct(scenario)
+    # Without joining others' rounds early, validators must climb through the rounds by time-outs
+    # until they meet again. ``problem`` notes what the estimate leaves out.
     climbs = not rules.joins_early
     if climbs and rules.max_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
@@ -99,7 +104,7 @@ def yearly_downtime(
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
     if climbs and no_leader:
         problem = problem or "the wait for a round after the return of a leader is left out"
-    whole = downtime(
+    total = downtime(
         units,
         quorum,
         failovers,
@@ -110,12 +115,12 @@ def yearly_downtime(
         no_leader_hours=no_leader,
         fully_led_hours=fully_led_hours(ids, leaders, units, halt, standbys),
     )
-    whole = replace(whole, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
+    total = replace(total, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
     if (hours := hours_of(scenario)) is None:
-        return whole
+        return total
     first, closed, _ = planned_days(scenario)
     days = business_year(first, closed)[1]
-    return within_hours(whole, hours.text, hours.clock_us / HOUR_US, days)
+    return within_hours(total, hours.text, hours.clock_us / HOUR_US, days)
 
 
 def _entry_downtimes(
@@ -131,11 +136,13 @@ def _entry_downtimes(
     if routes.default and scenario.clients and scenario.clients.via != NEAREST:
         parties[frozenset(routes.default)] = []
     nodes = (*members, *followers(scenario))
-    found = [
-        entry_downtime([it for it in nodes if it.id in via], tuple(ids), reliability, scenario.seed)
+    downtimes = [
+        entry_downtime(
+            [node for node in nodes if node.id in via], tuple(ids), reliability, scenario.seed
+        )
         for via, ids in parties.items()
     ]
-    return tuple(sorted(found, key=lambda each: -each.hours_per_year))
+    return tuple(sorted(downtimes, key=lambda entry: -entry.hours_per_year))
 
 
 def _is_elected(scenario: Scenario) -> bool:
@@ -158,10 +165,10 @@ def _gaps(
             first = errors.errors[0]
             where = f"{first.path}: " if first.path.startswith("consensus") else ""
             return [], f"this validator set can't be simulated: {where}{first.message}"
-        gap = measure(probe, MAX_MESSAGES - sum(each.messages for each in gaps))
+        gap = measure(probe, MAX_MESSAGES - sum(earlier.messages for earlier in gaps))
         if not gap.ended:
             # More failed leaders in a row take at least as long as fewer.
-            least = gap._replace(us=max(each.us for each in (*gaps, gap)))
+            least = gap._replace(us=max(known.us for known in (*gaps, gap)))
             rest = [least] * (len(failures) - len(gaps))
             return gaps + rest, "the simulation reached its limit before results resumed"
         gaps.append(gap)
@@ -200,6 +207,7 @@ def probe_scenario(
     probe = Scenario(
         name=scenario.name,
         seed=scenario.seed,
+        # Leave room for twelve doublings of the time-out; the probe stops once results resume.
         duration=stop_us + (max(settings.request_timeout, settings.view_change_timeout) << 12),
         consensus=replace(settings, signatures="fast"),
         network=scenario.network,

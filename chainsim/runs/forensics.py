@@ -2,8 +2,8 @@
 
 The replay archives each honest validator's decisions and protocol-specific records, and
 ``consensus.accountability.forensics`` analyses them. A run recorded by another version may diverge
-on replay. The logs are valid up to the first difference; later forks are taken from the recorded
-milestones.
+on replay. The archive is then valid only up to the first difference, and later forks are read from
+the recorded trace.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ def investigate_run(
     lost_code: str = "",
 ) -> Investigation:
     """Investigates the forks of the run in ``folder``; replays it unless it stores its findings.
-    ``lost_code`` says why the user's code allows no replay.
+    ``lost_code`` is the reason, if any, why the user's own code is not available for a replay.
 
     Writes nothing. Raises ``NotReproducible`` if the run can't be repeated and has no trace.
     """
@@ -84,11 +84,13 @@ def _completed(known: Investigation, folder: Path, divergence: str) -> Investiga
     decided = _decisions(folder / run_folder.TRACE, frozenset(known.honest))
     forks = (*known.findings.forks, *(f for f in forks_of(decided) if f.first.sequence not in seen))
     try:
-        kept = from_json((folder / run_folder.SUMMARY).read_bytes()).misbehaviour
+        stored_lines = from_json((folder / run_folder.SUMMARY).read_bytes()).misbehaviour
     except (OSError, msgspec.MsgspecError):
-        kept = ()
+        stored_lines = ()
     findings = msgspec.structs.replace(known.findings, forks=forks)
-    others = tuple(line for line in kept if line.evidence and line.node not in findings.culprits)
+    others = tuple(
+        line for line in stored_lines if line.evidence and line.node not in findings.culprits
+    )
     return msgspec.structs.replace(
         known, findings=findings, divergence=divergence, recorded=others if forks else ()
     )
@@ -99,12 +101,12 @@ def _decisions(trace: Path, honest: frozenset[NodeId]) -> list[Decision]:
 
     Heights continue across epochs, so all decisions are assigned to epoch 0.
     """
-    found = {
+    commits = {
         (record.sequence, record.view, record.digest)
         for record in milestones(trace)
         if isinstance(record, Reached) and record.event == "committed" and record.node in honest
     }
     return [
         Decision(epoch=0, view=view, sequence=sequence, digest=digest, votes={})
-        for sequence, view, digest in sorted(found)
+        for sequence, view, digest in sorted(commits)
     ]

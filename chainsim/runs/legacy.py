@@ -1,8 +1,8 @@
-"""The behaviours of earlier releases that the replay of their runs needs. No new run has them.
+"""Switches that restore behaviours of earlier releases, so that their saved runs replay the same.
 
-A corrected behaviour is kept here only if a stored fork would otherwise lose its culprits, or a
-stored find its result. Other old runs may replay differently. From 0.5.0 on, the folder of a forked
-run stores its culprits.
+New runs use ``CURRENT``. A corrected behaviour is kept here only if a saved fork would otherwise
+lose its culprits, or a saved failing run its result. Other old runs may replay differently. From
+0.5.0 on, the folder of a forked run stores its culprits.
 """
 
 from __future__ import annotations
@@ -19,20 +19,20 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
 
     simulates_idle_time: bool = False
     skips_less: bool = False
-    """Whether it simulated all votes for empty blocks, and all idle time on unreliable links."""
+    """Whether the release simulated all votes for empty blocks, and idle time on lossy links."""
     hashes_notes: bool = False
     """Whether the digest covers an external protocol's notes."""
     replicas: Mapping[str, str] = {}
-    """By protocol: the ``"package.module:Name"`` of a replica with the old behaviour."""
+    """Protocol -> the ``"package.module:Name"`` of a replica class with the old behaviour."""
     work_stays_slow: bool = False
     """Whether work that began under a ``slow`` or ``slow-fsync`` fault kept its factor."""
     unsteady_faults: tuple[str, ...] = ()
-    """The kinds of fault that are steady now, but under which it simulated all idle time."""
+    """The kinds of fault under which the release never skipped idle time, though this one may."""
     stores_longest_branch: bool = True
     """False if a forked run stored the first block at each height, from whichever branch."""
     honest_until_turned: bool = True
-    """False if a validator that ever turned was Byzantine from the start, so that the stored chain
-    has none of its certificates."""
+    """False if a validator that a fault made Byzantine counted as such from the start, so that the
+    stored chain has none of its certificates."""
     continues_refused_trades: bool = False
     """Whether a random workload sent the later steps of a trade whose proposal was refused."""
 

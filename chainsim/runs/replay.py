@@ -1,7 +1,8 @@
-"""Replays a recorded run and compares it with its trace, record by record.
+"""Replays a recorded run and compares it with its saved trace, record by record.
 
-Message records, violations and an external protocol's notes are skipped: none is part of the
-digest, and neither the trace level nor debugging must affect the result.
+The same scenario and seed must give the same run. Only *milestones* are compared: the records that
+the run's digest (the hash of its trace) covers. Records of messages, violations and an external
+protocol's notes are skipped, so that neither the trace level nor debugging affects the result.
 """
 
 from __future__ import annotations
@@ -109,8 +110,9 @@ class Recorded(msgspec.Struct, frozen=True):
     def probed_loads(
         self, _scenario: Scenario, _requests: object, loads: Sequence[ServedLoad]
     ) -> Sequence[ServedLoad]:
-        """A replay's ``loads``, or the recorded ones if a longer load gave their verdict. That is
-        not repeated, but a limit on the rate served depends on it."""
+        """The load-test results for a replay: its own ``loads``, or the recorded ones if their
+        verdict came from an extra, longer simulation. A replay doesn't repeat that simulation, but
+        an expectation on the served rate depends on it."""
         recorded = self.load.steady if self.load else ()
         return recorded if any(load.probed_us for load in recorded) else loads
 
@@ -239,6 +241,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _is_partial(replayed: RunSummary | RunResult, recorded: Recorded | None) -> bool:
+    """Whether the replay was interrupted, at another time than the recording was."""
     cut_us = recorded.cut_us if recorded else None
     return replayed.ended == "interrupted" and replayed.virtual_time_us != cut_us
 
@@ -314,7 +317,9 @@ def replay(
         recorded=recorded,
         compared=None if comparison is None else comparison.compared,
         difference=difference,
-        plan=[(it.plan, it.client) for it in result.measures.tables.requests.planned if it.plan],
+        plan=[
+            (row.plan, row.client) for row in result.measures.tables.requests.planned if row.plan
+        ],
     )
     if not compares_results or not replayed.equal or replayed.interrupted:
         return replayed
@@ -325,6 +330,7 @@ def replay(
 def _run_until(
     cut_us: int, simulation: Simulation, progress: Callable[[Progress], None] | None
 ) -> RunResult:
+    """Runs a simulation up to ``cut_us``, where the recorded run was interrupted."""
     with gc_disabled():
         simulation.run_before(cut_us + 1, progress)
     # A run that had stopped early was interrupted in the extra time for its checks.
@@ -351,11 +357,11 @@ def _with_results_compared(
         # The folder may have another branch than the replay, so only the common part counts.
         last_height = min(summary.fork.height - 1, recorded.height if recorded else summary.height)
     with writing("a temporary database"), TemporaryDirectory(prefix="chainsim-") as scratch:
-        own = Path(scratch, run_folder.CHAIN)
-        write(own)
+        replayed_path = Path(scratch, run_folder.CHAIN)
+        write(replayed_path)
         try:
             difference = database_difference(
-                path, own, is_same_release=is_same_release, last_height=last_height
+                path, replayed_path, is_same_release=is_same_release, last_height=last_height
             )
         except Unreadable as error:
             return msgspec.structs.replace(replayed, damage=str(error))
@@ -367,11 +373,11 @@ def _with_results_compared(
 def _verdict_difference(recorded: Recorded, summary: RunSummary) -> str:
     """Names a check whose recorded verdict is not the replay's; empty if there is none."""
     stored = {check.name: (check.ok, check.judged) for check in recorded.checks}
-    own = {check.name: (check.ok, check.judged) for check in summary.checks}
+    replayed = {check.name: (check.ok, check.judged) for check in summary.checks}
     # Another release may have other built-in checks, but the user's are those of the scenario.
     built_in = [] if recorded.by_another else [check.name for check in RANKS]
-    for name in (*built_in, *(name for name in stored | own if ":" in name)):
-        if stored.get(name) != own.get(name):
+    for name in (*built_in, *(name for name in stored | replayed if ":" in name)):
+        if stored.get(name) != replayed.get(name):
             return f"{run_folder.SUMMARY} has another verdict of the check {name} than the replay"
     if recorded.by_another:
         return ""
@@ -412,7 +418,9 @@ class Comparison:
         self.difference: Difference | None = None
         self.compared = 0
         self._prefix = prefix
-        self._recorded = (it for it in milestones(trace, prefix=prefix) if not _is_note(it))
+        self._recorded = (
+            record for record in milestones(trace, prefix=prefix) if not _is_note(record)
+        )
         self._ended = False
 
     def listen_to(self, recorder: Recorder) -> None:

@@ -1,4 +1,9 @@
-"""Runs a scenario that has a ``[schedule]``, and measures it like any other run."""
+"""Runs a scenario that has a ``[schedule]``, and presents the outcome as an ordinary run result.
+
+A *schedule* is a fixed list of steps, such as deliveries, time-outs and restarts, for the consensus
+protocol alone, without ledger or clients. The run's *account* tells those steps in words, and its
+*notation* gives the blocks short names.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ from scenarios.schema import Scenario
 
 
 class ScheduledRun:
-    """A run of the protocol alone. Creating it takes the scenario's steps."""
+    """A run of the protocol alone. The constructor executes all of the schedule's steps."""
 
     def __init__(self, scenario: Scenario) -> None:
         start_ns = wall_clock.now_ns()
@@ -46,7 +51,7 @@ class ScheduledRun:
         self.checks: Final = tuple(
             _restated(check, teller.notation) for check in self._kernel.judge.results()
         )
-        """The verdicts, in the names of the account."""
+        """The results of the checks, reworded with the account's names for blocks."""
         facts = Facts(
             checks=self.checks,
             figures={"height": Measured("height", len(self._kernel.log))},
@@ -131,6 +136,7 @@ def _restated(check: CheckResult, notation: Notation) -> CheckResult:
 
 
 def _named(part: object, notation: Notation) -> object:
+    """Rewrites a finding's text, or one of its arguments, in the account's notation."""
     if isinstance(part, Text):
         arguments = [_named(argument, notation) for argument in part.arguments]
         return Text(part.template.replace(" in term ", " in round "), *arguments)

@@ -1,4 +1,8 @@
-"""Compares the unsigned facts that ``show`` reads in a stored summary with those of a replay."""
+"""Compares a run's stored summary with that of its replay, to detect a damaged or edited file.
+
+No signature protects the summary, yet the command ``show`` relies on some of its fields. Only those
+fields are compared.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +25,13 @@ def summary_difference(folder: Path, replayed: RunSummary, *, is_same_release: b
         is_wrong = stored.fork is not msgspec.UNSET and bool(stored.fork) != bool(replayed.fork)
         fields = ["fork"] if is_wrong else []
     else:
-        right = _shown(replayed)
-        fields = [name for name, value in _shown(stored).items() if value != right[name]]
+        expected = _shown(replayed)
+        fields = [name for name, value in _shown(stored).items() if value != expected[name]]
     return f"the field {fields[0]} of {SUMMARY} differs from the replay's" if fields else ""
 
 
 def _shown(summary: RunSummary) -> dict[str, object]:
+    """The fields of a summary that ``show`` reads, by name."""
     return {
         # Only a saved run's proofs name their files.
         "fork": summary.fork and msgspec.structs.replace(summary.fork, proofs=()),

@@ -1,6 +1,7 @@
 """Keeps the validators' recent events and effects, from which a stall is described afterwards.
 
-Recording costs one append for each event. Nothing reads the steps unless a liveness check fails.
+A *step* is one event that a validator handled, with the effects that it returned. Recording costs
+one append for each event. Nothing reads the steps unless a liveness check fails.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class Activity:
         self._trim_at = len(self.steps) * 5 // 4 + EARLIER_STEPS
 
     def trim_packets(self) -> None:
-        """Forget old steps if an author's large messages would let the steps fill the memory."""
+        """Forget old steps if the large messages of a user's protocol would fill the memory."""
         size = 0
         for place in reversed(range(len(self.steps))):
             _, _, event, effects = self.steps[place]

@@ -1,7 +1,12 @@
 """Follows the trace to tell which clients can be served, and which ones a fault impairs.
 
-``Availability.obstacles`` is the one rule for whether a party can be served. The dispatcher, the
-standby sites and the measurement each have an instance, so that measuring a run can't steer it.
+A *member* is a validator in the current validator set, and it is *working* if it can vote with a
+quorum. A client sends its requests to the members, or through *entry nodes* that relay them. An
+``Obstacle`` is a client's own reason for getting no results, as opposed to an outage for all.
+
+``Availability.obstacles`` is the one rule for whether a party can be served. The dispatcher of
+planned transactions, the standby sites and the measurement each have their own instance, so that
+measuring a run can't steer it.
 """
 
 from __future__ import annotations
@@ -65,13 +70,13 @@ class Availability:
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
         """``via_leader`` says that validators forward a request only to a leader that stays until
-        it fails, as in PBFT and Raft. ``Voting`` explains the arguments that it is given.
-        ``entry_nodes`` has the nodes of each client that sends through any."""
+        it fails, as in PBFT and Raft. ``entry_nodes`` maps each client that uses entry nodes to
+        them. Most other arguments are passed on to ``Voting``, which explains them."""
         self._entry_nodes: Final = entry_nodes
         self._lost: frozenset[Link] = frozenset()
         """The links that carry no requests or replies."""
         self._access = Access()
-        """The access through entry nodes while a quorum works."""
+        """The clients that have trouble with their entry nodes, while a quorum works."""
         self.voting: Final = Voting(
             committee,
             honest,
@@ -99,10 +104,10 @@ class Availability:
         self._unlinked: frozenset[NodeId] = frozenset(clients)
         """The clients whose requests reach no working member."""
         self.singled_out: frozenset[NodeId] = frozenset()
-        """The clients that are blocked, or whose own links or machines are degraded. What happens
-        to all clients singles out none."""
+        """The clients that are blocked, or whose own links or machines are degraded. Empty if the
+        same trouble hits all clients."""
         self.revision = 0
-        """Grows whenever the members, their processes or their links change, or who is blocked."""
+        """Grows with each change of the members, their processes or links, or ``blocked``."""
 
     @staticmethod
     def subscribe(recorder: Recorder, subscriber: Subscriber) -> None:
@@ -119,7 +124,7 @@ class Availability:
 
     @property
     def blocks_all(self) -> bool:
-        """Whether clients are blocked, none by itself, and any others are down."""
+        """Whether the blocking is a general outage: it hits every client that is not down."""
         return bool(self.blocked) and not self.singled_out
 
     @property
@@ -133,8 +138,8 @@ class Availability:
         return self._access.lagging
 
     def obstacles(self) -> dict[NodeId, Obstacle]:
-        """The clients that can't count on the service for a reason of their own. All others are
-        served whenever the ledger works."""
+        """The obstacle of each client that has trouble of its own. All other clients are served
+        whenever the ledger works."""
         voting = self.voting
         access = self._access
         if voting.working:
@@ -169,22 +174,23 @@ class Availability:
         return members & (apart | flapping).union(voting.out)
 
     def _apart(self, cut: Collection[Link]) -> set[NodeId]:
+        """The nodes that the ``cut`` links separate from the largest part of the network."""
         return (
             outside({*self.voting.committee.ids, *self.clients, *self._used}, cut) if cut else set()
         )
 
     def impaired(self) -> frozenset[NodeId]:
-        """The clients whose wait says nothing of the network: those that are down, cut off, or hit
-        by a fault that spares a quorum. Any other fault may be an outage for all."""
+        """The clients whose waiting times say nothing about the network: they are down, cut off, or
+        hit by a fault that leaves a quorum working. Any other fault may be an outage for all."""
         voting = self.voting
-        found = self.cut_off | self.down | self._access.unreliable
+        impaired = self.cut_off | self.down | self._access.unreliable
         for index, nodes in voting.hit.items():
             clients = [node for node in nodes if node in self.clients]
             out = {*voting.out, *(node for node in voting.links.machines if node in nodes)}
             links = voting.links.by_fault.get(index, ())
             if clients and voters(voting.committee, out, frozenset(links), gossip=voting.gossip):
-                found = found.union(clients)
-        return found
+                impaired = impaired.union(clients)
+        return impaired
 
     def follow(self, record: Record) -> bool:
         """Apply a record; return False if it has certainly changed nothing."""
@@ -224,8 +230,10 @@ class Availability:
         return is_stopped != was_stopped
 
     def _access_changed(self) -> None:
+        """Recompute which clients are cut off, blocked or singled out."""
         voting = self.voting
         committee, clients, links = voting.committee, self.clients, voting.links
+        # The number of working members whose replies a client can do without.
         spare = len(voting.working) - self._client_settings.replies_needed(committee)
         lost = (*links.cut, *links.filtered)
         self.cut_off = frozenset(self._losses(frozenset(links.cut), spare))
@@ -303,6 +311,7 @@ class Availability:
         return access_of(self._entry_nodes, health, lost, frozenset(voting.links.degraded))
 
     def _health(self, node: NodeId, lost: frozenset[Link], source: NodeId | None) -> Health:
+        """The condition of an entry node that gets its blocks from ``source`` (None: nowhere)."""
         voting = self.voting
         if why := voting.failure(node):
             return Health(why.words, forwards=False, follows=False)
@@ -311,7 +320,7 @@ class Availability:
             return Health("cut off", forwards=forwards, follows=source is not None)
         if source not in voting.working:
             return Health("badly connected", lags=True)
-        if behaviours := [it.traits for it in faults if isinstance(it, ByzantineFault)]:
+        if behaviours := [fault.traits for fault in faults if isinstance(fault, ByzantineFault)]:
             return Health("censoring" if any(kind.CENSORS for kind in behaviours) else "Byzantine")
         if node in voting.links.machines:
             return Health("slow")
@@ -359,5 +368,6 @@ class Availability:
         return len(nodes) > 1 and len(nodes | self.down) == len(self.clients)
 
     def _is_shared(self, nodes: frozenset[NodeId], selected: frozenset[NodeId]) -> bool:
-        """Whether ``nodes`` are all clients, and not a sole client that a fault ``selected``."""
+        """Whether ``nodes`` include all clients, so that their trouble is general. With a single
+        client, it is general only if no fault has ``selected`` that client."""
         return nodes.issuperset(self.clients) and (len(nodes) > 1 or not selected)

@@ -13,7 +13,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, Sent, Signed, TimerExpired
 
 BATCH_SIZE: Final = 800
-"""The number of buffered records from which the next block or timer makes the backlog catch up."""
+"""Once this many records are buffered, the next block or timer passes them to the subscribers."""
 
 
 class Backlog(Recorder):
@@ -40,6 +40,7 @@ class Backlog(Recorder):
         self._unread.clear()
         for record in unread:
             kind = type(record)
+            # For three types of record, subscribers can ask for certain events or messages only.
             if kind is Signed:
                 named = self._signed.get(record.type)
             elif kind is Reached:

@@ -1,4 +1,8 @@
-"""Tells the blocks of one branch from those that conflict with it, as the trace goes by."""
+"""Follows one branch of the chain through the trace, and sets aside blocks that conflict with it.
+
+After a fork, honest nodes execute different blocks at the same height. Code that needs a single
+chain passes each record here, to learn whether its block belongs to that chain.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Works out what the state of entry nodes and links means for the clients that depend on them."""
+"""Works out what the state of entry nodes and links means for the clients that depend on them.
+
+An *entry node* relays a client's requests to the validators, and answers it from its own copy of
+the chain. A client gets results as long as one of its entry nodes can do both. ``availability``
+calls this module whenever a fault changes a node or a link.
+"""
 
 from __future__ import annotations
 
@@ -37,13 +42,13 @@ class Health(NamedTuple):
     forwards: bool = True
     """Whether the requests that it forwards can be ordered."""
     follows: bool = True
-    """Whether it gets the blocks, from which it answers."""
+    """Whether the node gets the decided blocks, which it needs to answer clients."""
     lags: bool = False
-    """Whether it gets them only through other nodes outside the quorum, which takes a while."""
+    """Whether blocks reach the node only through others outside the quorum, and so arrive late."""
 
 
 class Access(msgspec.Struct):
-    """The clients that their entry nodes fail or may fail."""
+    """The clients whose entry nodes fail them or may do so, grouped by how badly."""
 
     losses: dict[NodeId, frozenset[Loss]] = {}
     """For each client that can get no result, the messages that don't get through."""
@@ -87,26 +92,34 @@ def access_of(
     access = Access()
     bad = lost | degraded
     for client, nodes in entry_nodes.items():
-        troubles = tuple((it, health[it].state) for it in nodes if health[it].state)
-        doubtful = [it for it in nodes if health[it].state or bad & {(client, it), (it, client)}]
+        troubles = tuple((node, health[node].state) for node in nodes if health[node].state)
+        doubtful = [
+            node for node in nodes if health[node].state or bad & {(client, node), (node, client)}
+        ]
         if doubtful:
             access.obstacles[client] = Obstacle("degraded", troubles)
         if len(doubtful) == len(nodes):
             access.unreliable.add(client)
-        sending = [it for it in nodes if health[it].forwards and (client, it) not in lost]
+        sending = [node for node in nodes if health[node].forwards and (client, node) not in lost]
         if not sending:
             access.unlinked.add(client)
-        if answering := [it for it in sending if health[it].follows and (it, client) not in lost]:
-            if all(health[it].lags for it in answering):
+        if answering := [
+            node for node in sending if health[node].follows and (node, client) not in lost
+        ]:
+            if all(health[node].lags for node in answering):
                 access.lagging.add(client)
             continue
-        unsent = {(Request.TYPE, (client, it)) for it in nodes if it not in sending}
-        access.losses[client] = frozenset(unsent | {(Reply.TYPE, (it, client)) for it in sending})
+        unsent = {(Request.TYPE, (client, node)) for node in nodes if node not in sending}
+        access.losses[client] = frozenset(
+            unsent | {(Reply.TYPE, (node, client)) for node in sending}
+        )
         # A node that works is not to blame for a link that a fault of the client has cut.
-        working = [it for it in nodes if health[it].forwards and health[it].follows]
-        if any(degraded & {(client, it), (it, client)} for it in working):
+        working = [node for node in nodes if health[node].forwards and health[node].follows]
+        if any(degraded & {(client, node), (node, client)} for node in working):
             access.obstacles[client] = Obstacle("cut-off")
         else:
-            states = ((it, "unreachable" if it in working else health[it].state) for it in nodes)
+            states = (
+                (node, "unreachable" if node in working else health[node].state) for node in nodes
+            )
             access.obstacles[client] = Obstacle("entry", tuple(states))
     return access

@@ -1,4 +1,8 @@
-"""The committee of each height, derived from the blocks (PBFT rule 27)."""
+"""Derives the committee (validator set) of each height from the blocks (PBFT rule 27).
+
+An *epoch* is a range of heights with one committee. Its last block has a receipt that lists the
+next committee.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 
 
 def committee_after(committee: Committee, epoch_end: Receipt) -> Committee:
-    """The successor of ``committee`` that the receipt of an epoch's end names."""
+    """The committee that follows ``committee``, as listed in the receipt that ends its epoch."""
     (_, epoch), *members = epoch_end.data
     named = (Member(id_, bytes.fromhex(key)) for id_, key in members)
     return committee.successor(int(epoch), named)

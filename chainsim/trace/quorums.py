@@ -1,4 +1,9 @@
-"""Finds the validators that can exchange votes with a quorum although links are cut."""
+"""Finds the validators that can exchange votes with a quorum although links are cut.
+
+These are pure graph functions, which tell whether the network could decide blocks during a fault.
+``cut`` is a set of directed links that carry nothing, and ``alive`` lists the running validators.
+With ``gossip``, validators relay each other's messages, so any path is as good as a direct link.
+"""
 
 from __future__ import annotations
 
@@ -66,6 +71,7 @@ def taking_part(
         peers = ([b for b in left if (a, b) not in cut and (b, a) not in cut] for a in left)
         linked = {node for group in peers if len(group) >= quorum for node in group}
         return [node for node in left if node in linked]
+    # Removing a poorly linked validator may leave others with too few links, so repeat.
     while cut:
         kept = _linked(left, cut, quorum)
         if len(kept) == len(left):
@@ -98,8 +104,8 @@ def disconnected(
     *,
     gossip: bool,
 ) -> dict[NodeId, Inability]:
-    """The running validators that the ``cut`` links keep from voting. The others are a quorum
-    exactly if one takes part; otherwise they are the group that comes closest to it."""
+    """The reason for each running validator that the ``cut`` links keep from voting. If no quorum
+    is left, the group that comes closest to one is not listed."""
     if not (cut and alive):
         return {}
     if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
@@ -142,7 +148,7 @@ def groups(
     """Splits the live nodes into groups joined by working links, those with most voters first."""
     left = dict.fromkeys(alive)
     order = {id_: place for place, id_ in enumerate(left)}
-    found: list[tuple[NodeId, ...]] = []
+    components: list[tuple[NodeId, ...]] = []
     while left:
         group = [next(iter(left))]
         del left[group[0]]
@@ -150,8 +156,8 @@ def groups(
             for other in [o for o in left if (one, o) not in cut and (o, one) not in cut]:
                 del left[other]
                 group.append(other)
-        found.append(tuple(sorted(group, key=order.__getitem__)))
-    return tuple(sorted(found, key=lambda group: votes(group, voters), reverse=True))
+        components.append(tuple(sorted(group, key=order.__getitem__)))
+    return tuple(sorted(components, key=lambda group: votes(group, voters), reverse=True))
 
 
 def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
@@ -165,15 +171,16 @@ def unbridged(cut: frozenset[Link], relays: Collection[NodeId]) -> frozenset[Lin
     for source in {sender for sender, _ in cut if sender in relays}:
         reached, left = [source], set(relays) - {source}
         for node in reached:
-            found = {to for to in left if (node, to) not in cut}
-            left -= found
-            reached.extend(found)
+            neighbours = {to for to in left if (node, to) not in cut}
+            left -= neighbours
+            reached.extend(neighbours)
         bridged.update((source, to) for to in reached)
     return cut - bridged
 
 
 def outside(nodes: Iterable[NodeId], cut: Iterable[Link]) -> set[NodeId]:
-    """The nodes that are not on the largest side of a cut: that of those that lose fewest links."""
+    """The nodes that a cut separates from the majority: those that are cut off from every one of
+    the nodes that lose the fewest links."""
     lost = {node: set[NodeId]() for node in nodes}
     for one, other in cut:
         if one in lost and other in lost:

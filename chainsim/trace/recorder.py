@@ -1,4 +1,9 @@
-"""Takes the records of a run: computes the digest, writes the trace, and informs subscribers."""
+"""Takes the records of a run: computes the digest, writes the trace, and informs subscribers.
+
+The *digest* is a hash that identifies the run. The method by which a record enters decides where it
+goes: ``record`` hashes, writes and publishes it, ``note`` writes and publishes it, and ``detail``
+only publishes it. After ``seal``, a run may continue for its checks without changing the digest.
+"""
 
 from __future__ import annotations
 
@@ -130,12 +135,13 @@ class Recorder:
         return {Signed: self._signed, Reached: self._reached, Sent: self.sent}.get(kind)
 
     def seal(self) -> None:
-        """Ends the measured run: freezes digest and file, and passes on only violations."""
+        """Ends the measured run: freezes digest and file, and drops all subscribers except those to
+        violations. ``after_seal`` may then subscribe again."""
         self._settle()
         self.sealed = True
-        found = self._subscribers.get(Violation, [])
+        violation_subscribers = self._subscribers.get(Violation, [])
         self.forget_subscribers()
-        self._subscribers[Violation] = found
+        self._subscribers[Violation] = violation_subscribers
         if self.after_seal is not None:
             self.after_seal(self)
 
@@ -227,7 +233,8 @@ class Recorder:
 
     def _settle(self) -> None:
         """Hashes and writes the buffered records."""
-        # One list is encoded in half the time of its items; the list's own header isn't hashed.
+        # Encoding one list takes half the time of encoding each item. Cut off the list's
+        # MessagePack header, so that the digest doesn't depend on where the buffer was flushed.
         header = 1 if len(self._unhashed) < 16 else 3
         self._hash.update(_ENCODER.encode(self._unhashed)[header:])
         self._unhashed.clear()

@@ -1,8 +1,8 @@
-"""Tells when a round begins that the fault ``change-view`` asked for.
+"""Tells when a QBFT-style round begins that the fault ``change-view`` has asked for.
 
-A replica records that it has entered a round only when it accepts a proposal. After a time-out, one
-follows at once, because work waits. After a request there may be nothing to propose for hours,
-although the new proposer is ready as soon as a quorum has called.
+A replica records that it has entered a round only when it accepts a proposal. After a time-out, a
+proposal follows at once, because work waits. After a requested change, there may be nothing to
+propose for hours. So such a round counts as begun once a quorum has called for it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ class RequestedRounds:
         self._calls: Final[dict[NodeId, tuple[Sequence, View]]] = {}
 
     def follow(self, record: Reached, quorum: int) -> list[NodeId]:
-        """Apply a milestone; return the callers of its round, if that is requested and ready."""
+        """Apply a validator's protocol event. Once a quorum has called for a requested round,
+        return those validators; otherwise nothing."""
         place = record.sequence, record.view
         if record.event == VIEW_CHANGE_REQUESTED:
             self._requested.add(place)

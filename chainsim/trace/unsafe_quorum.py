@@ -1,4 +1,8 @@
-"""Finds out whether ``consensus.quorum`` is below the safe quorum, and says so."""
+"""Detects that the setting ``consensus.quorum`` is too small for safety, and words a warning.
+
+A scenario may lower the quorum on purpose, to show how a fork arises. Outputs must then blame the
+setting, and not the validators.
+"""
 
 from __future__ import annotations
 

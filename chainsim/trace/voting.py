@@ -1,5 +1,9 @@
 """Follows the trace to tell which validators can vote now, and why the others can't.
 
+A *member* is a validator in the current validator set. It is ``out`` if its own state keeps it from
+voting, and ``working`` if it can exchange votes with a quorum. A *diverged* validator has a wrong
+state because of a fault, and *flapping* links alternate between up and down.
+
 This is the one rule for all outputs. The dashboard reads it directly, and
 ``chainsim.results.values.service.voters`` records it for the rest. The checks have their own rule.
 """
@@ -71,8 +75,8 @@ class Voting:
         self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
         """The epoch that each validator has last entered."""
         self.tracks_newcomers = False
-        """Whether a new member is a voter only once it has caught up. Set it for a measurement.
-        What steers a run leaves it unset, since a change of this rule would change digests."""
+        """Whether a new member is a voter only once it has caught up. Measurements set this. Code
+        that steers a run doesn't, since that would change the traces of existing scenarios."""
         self._newcomers: Final[dict[NodeId, int]] = {}
         """The members that have not reached their first epoch, each with that epoch."""
         self._entered = committee.epoch
@@ -88,7 +92,7 @@ class Voting:
         self._asked_for: Final[dict[NodeId, int]] = {}
         """The view to which each validator last began to change."""
         self._left_us: Final[dict[NodeId, int]] = {}
-        """When each validator that is in no view left its last one. A restart doesn't undo that."""
+        """When each validator that is between views left its last one, even across restarts."""
         self.untraced: Final[set[NodeId]] = set()
         """Validators that may be running, though no trace shows it, until they next boot."""
         self.links = Hindered(0, "", (), (), 0, 0)
@@ -134,8 +138,8 @@ class Voting:
         return {node for node in self._changing if self._asked_for[node] > self._view}
 
     def alone(self) -> dict[NodeId, int]:
-        """The members that have left a view in which the leader and the others stay, each with the
-        time. They vote again only in a later view (PBFT rule 20), whereas a round ends anyway."""
+        """Member -> when it left a view in which the leader and the others stay. Such a member
+        votes again only in a later view (PBFT rule 20). Empty if views restart at each height."""
         left = {
             node: at_us
             for node, at_us in self._left_us.items()
@@ -146,7 +150,7 @@ class Voting:
         if not left:
             return {}
         staying = self.working.difference(left)
-        # Up to f callers don't draw the others along, even if those are no quorum any more.
+        # Up to f validators can't force a view change, even if the rest is no quorum without them.
         is_enough = len(staying) >= self.committee.quorum or len(left) <= self.committee.f
         goes_on = self.leader in staying and is_enough
         return left if goes_on and not self._rounds else {}
@@ -342,15 +346,16 @@ class Voting:
         return isinstance(fault, ByzantineFault) and fault.traits.VOTES_FOR_ALL
 
     def _signed_for(self) -> set[NodeId]:
-        """The stopped members whose votes a leading accomplice casts with their keys."""
+        """The stopped Byzantine members in whose name an accomplice votes while it is the
+        leader."""
         leader = self._leader_of(self.committee, max(self._view, self._opened))
         leaders = self.committee.leaders if self._rounds else (leader,)
-        found: set[NodeId] = set()
+        impersonated: set[NodeId] = set()
         for index in filter(self._votes_for_all, self.hit):
             coalition = self.hit[index]
             if any(node in leaders and not self.inability(node) for node in coalition):
-                found.update(filter(self.inability, coalition))
-        return found
+                impersonated.update(filter(self.inability, coalition))
+        return impersonated
 
     def _on_election(self, record: Reached) -> bool:
         if record.view < self._view:
@@ -359,6 +364,7 @@ class Voting:
         return True
 
     def _members_changed(self) -> None:
+        """Recompute ``out``, ``relays`` and ``working``."""
         committee, cut = self.committee, self.links.dead()
         out = {}
         for node in committee.ids:

@@ -1,7 +1,8 @@
-"""Restores the order in which a node processed messages and took steps.
+"""Restores the order in which a node processed messages and took protocol steps.
 
-The trace emits a step only once it is durable (rule 23), but a message at once. A vote processed
-between a decision and its fsync thus precedes the decision in the trace, and must not justify it.
+The trace shows a step, such as a commit, only once it is durable (PBFT rule 23), but an arriving
+message at once. So a vote that arrives between a commit and its fsync precedes the commit in the
+trace. The specification check must not let that vote justify the commit.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Selects the messages that oblige a validator to act, for ``pbft_specification.duties``."""
+"""Selects the messages that oblige a PBFT validator to act, for ``pbft_specification.duties``.
+
+Such an obligation is a *duty*: for example, a backup must forward a client's request to the
+primary. Each message that calls for it again is a *reminder*. Sending the required message
+*discharges* the duty, and a validator that ignores too many reminders fails the check.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +79,8 @@ class Reminders:
             self._statuses[node.name] = status
 
     def processed(self, node: Validator, record: Arrived) -> str:
-        """Count a received message that obliges ``node`` to act; describe an overdue action."""
+        """Count a received message that obliges ``node`` to act. Returns the description of an
+        overdue action, or an empty string."""
         facts, message = self._facts, record.message
         if record.clock_us > self._clocks_us[node.name]:
             self._clocks_us[node.name] = record.clock_us
@@ -101,6 +107,7 @@ class Reminders:
             duties.discharge(node, VIEW_CHANGE, asker)
             duties.discharge(node, NEW_VIEW, asker)
             return ""
+        # ``place`` is the validator's epoch, its view, and whether it has entered that view.
         if node.place is None or node.place[0] != status.epoch:
             return ""
         members = facts.eras[status.epoch].members
@@ -108,6 +115,7 @@ class Reminders:
             return ""
         if node.place[2]:
             return duties.owes_new_view(facts, node, asker, status.view, status.executed, now)
+        # This bitmap says whose VIEW-CHANGE the asker already has.
         if int.from_bytes(status.view_changes, "little") >> members.index(node.name) & 1:
             duties.discharge(node, VIEW_CHANGE, asker)
             return ""

@@ -109,6 +109,7 @@ class FollowsSpecification(Check):
         self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
         self._rejected = False
         """Whether a safety rule is broken; that finding is always the last one."""
+        # Validators that join are checked too; those that become Byzantine no longer are.
         context.roster.on_join.append(self._joined)
         context.roster.on_turn.append(self._release)
 
@@ -144,6 +145,7 @@ class FollowsSpecification(Check):
             recorder.subscribe(kind, read, _NAMES.get(kind, ()))
 
     def _judge(self, record: Record, sequence: int, fault: str) -> None:
+        """Count a step. ``fault`` is the specification's objection, or empty if it allows it."""
         self._steps += 1
         if fault:
             self._reject(record.at_us, record.node, sequence, fault)

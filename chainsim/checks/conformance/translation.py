@@ -1,4 +1,9 @@
-"""Translates messages and blocks into the specification's own types."""
+"""Translates messages and blocks into the types of the executable PBFT specification.
+
+The specification is a second implementation of PBFT's rules, which imports nothing of the real
+protocol and so has its own types. A ``Statement`` is what a vote says: (type, epoch, view,
+sequence, digest).
+"""
 
 from __future__ import annotations
 
@@ -29,9 +34,9 @@ class Translation:
         self._known: Final[dict[bytes, ViewChange | NewView]] = {}
 
     def view_change(self, message: Any) -> ViewChange:
-        found = self._known.get(message.digest_bytes)
-        if not isinstance(found, ViewChange):
-            found = ViewChange(
+        translated = self._known.get(message.digest_bytes)
+        if not isinstance(translated, ViewChange):
+            translated = ViewChange(
                 message.sender,
                 message.digest_bytes,
                 message.epoch,
@@ -40,13 +45,13 @@ class Translation:
                 tuple((vote.sender, vote.sequence, vote.digest) for vote in message.checkpoints),
                 tuple(_certificate(entry) for entry in message.prepared),
             )
-            self._known[message.digest_bytes] = found
-        return found
+            self._known[message.digest_bytes] = translated
+        return translated
 
     def new_view(self, message: Any) -> NewView:
-        found = self._known.get(message.digest_bytes)
-        if not isinstance(found, NewView):
-            found = NewView(
+        translated = self._known.get(message.digest_bytes)
+        if not isinstance(translated, NewView):
+            translated = NewView(
                 message.sender,
                 message.digest_bytes,
                 message.epoch,
@@ -54,8 +59,8 @@ class Translation:
                 message.view_changes,
                 tuple((p.sender, p.view, p.sequence, p.digest) for p in message.pre_prepares),
             )
-            self._known[message.digest_bytes] = found
-        return found
+            self._known[message.digest_bytes] = translated
+        return translated
 
 
 def statement(message: Any) -> Statement:

@@ -1,4 +1,9 @@
-"""Time bounds for a correct protocol, computed from the delays and losses that occurred."""
+"""Computes how long a correct protocol may take, given the delays and losses that occurred.
+
+The liveness checks use these bounds as deadlines, so that a slow network is not mistaken for a bug.
+A *status interval* is the period of the STATUS messages by which validators tell each other what
+they lack. Shares are in parts per million (ppm).
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from scenarios.support.rng import PPM
 STEPS: Final = 4
 """Messages in a row that order a request: forwarding, the proposal and two rounds of votes."""
 CATCH_UP_INTERVALS: Final = 4
-"""Status intervals to fetch something missing: peers resend what two successive STATUS lack."""
+"""Status intervals to fetch a missing item; peers resend it once two STATUS in a row lack it."""
 REJOIN_INTERVALS: Final = 3 * CATCH_UP_INTERVALS
 """Status intervals for a returning validator to catch up with epoch, view and blocks."""
 MAX_LOSS_PPM: Final = 750_000
@@ -70,6 +75,7 @@ class Bounds:
         return 4 * self.timeout_us + self.repair_us
 
     def delayed(self, record: Delayed) -> None:
+        """Note a delay in a queue. Its end is extended if needed, to keep the list sorted."""
         known = self._delays.setdefault((record.node, record.queue), [])
         until_us = max(record.until_us, known[-1][0] if known else 0)
         known.append((until_us, record.since_us, record.delay_us))

@@ -1,9 +1,10 @@
 """Tracks when a lagging node last came closer to the tip of the chain (PBFT rule 22).
 
 The time to catch up depends on the size of the state and on the node's link, so no fixed bound
-covers it. A deadline counts from the node's last step instead. Only two kinds of step count:
-receiving a piece of one of the first few snapshots, and executing a block that brings the node's
-lag to a new minimum. A transfer that keeps restarting therefore misses its deadline.
+covers it. The liveness check counts its deadline from the node's last step instead. Only two kinds
+of step count: receiving a piece of one of the first few state snapshots, and executing a block that
+brings the node's lag to a new minimum. A transfer that keeps restarting therefore misses its
+deadline.
 """
 
 from __future__ import annotations
@@ -24,12 +25,13 @@ class CatchingUp:
         self.step_us = 0
         """When the node last came closer to the tip of the chain."""
         self._states: Final[dict[Sequence, int]] = {}
-        """The states whose transfer has counted, each with the time at which it first did."""
+        """Height of each snapshot whose transfer counted as progress -> when it first did."""
         self._lag = 0
         """The node's smallest lag, in blocks, since it installed one of ``_states``."""
 
     def fetched(self, state: Sequence, now_us: int, last_fault_us: int, lag: int = 0) -> None:
         """Note progress in fetching snapshot ``state``; ``lag`` is the node's lag in blocks."""
+        # A fault may have spoilt the earlier transfers, so they don't use up the allowance.
         if min(self._states.values(), default=now_us) < last_fault_us:
             self._states.clear()
         if state in self._states or len(self._states) < MAX_STATES:

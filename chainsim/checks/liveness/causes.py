@@ -1,7 +1,8 @@
-"""Finds the cause of a stall that the trace establishes, and the setting that bears on it.
+"""Finds the cause of a stall (an overlong wait for progress), and the setting that bears on it.
 
-Each rule looks for one cause in the state of the cluster, and the first that applies wins. A fault
-is no cause merely because it was active. If no rule applies, the cause is unknown.
+Each rule of ``Causes`` looks for one cause in the state of the cluster, and the first that applies
+wins. A fault is no cause merely because it was active. If no rule applies, the cause is unknown. A
+wait is *overdue* if it exceeds the *progress bound*, the time that a correct protocol may need.
 """
 
 from __future__ import annotations
@@ -130,6 +131,7 @@ class Causes:
         self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
 
     def find(self, wait: Wait) -> Cause:
+        """The first cause that explains ``wait``; validators and clients have different rules."""
         if self._context.loses_all_messages:  # queues and timers then grow only as a consequence
             return self._no_quorum(wait) or Cause("loss", "links lost all messages", "network.loss")
         if censorship := self._censorship(wait):
@@ -166,14 +168,21 @@ class Causes:
     def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:
         """The indexes of the faults of ``nodes`` active since ``since_us``, latest first."""
         affected, faults = set(nodes), reversed(self._cluster.faults.values())
-        recent = (it for it in faults if it.active or it.at_us >= since_us)
-        return tuple(it.index for it in recent if not it.nodes or affected.intersection(it.nodes))
+        recent = (change for change in faults if change.active or change.at_us >= since_us)
+        return tuple(
+            change.index
+            for change in recent
+            if not change.nodes or affected.intersection(change.nodes)
+        )
 
     def _impairments(self) -> tuple[int, ...]:
         """The indexes of the active faults other than outages, the latest first."""
-        faults = ((it, traits_of(it.kind)) for it in reversed(self._cluster.faults.values()))
+        changes = reversed(self._cluster.faults.values())
+        faults = ((change, traits_of(change.kind)) for change in changes)
         return tuple(
-            it.index for it, kind in faults if it.active and not (kind.OUTAGE or kind.SUDDEN)
+            change.index
+            for change, kind in faults
+            if change.active and not (kind.OUTAGE or kind.SUDDEN)
         )
 
     def _absent(self) -> dict[NodeId, str]:
@@ -238,7 +247,9 @@ class Causes:
 
     def _cut_off(self, wait: Wait) -> Cause | None:
         connectivity, quorums = self._connectivity, self._connectivity.quorums()
-        is_served = any(connectivity.connected_since(wait.node, it) is not None for it in quorums)
+        is_served = any(
+            connectivity.connected_since(wait.node, quorum) is not None for quorum in quorums
+        )
         if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
             return None
         clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
@@ -254,8 +265,10 @@ class Causes:
     def _needs_laggard(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the quorum needs validators that are still catching up."""
         committee, absent = self._connectivity.committee, self._absent()
-        present = [it for it in committee.ids if it not in absent]
-        fetching = [it for it in present if it in wait.statuses and wait.statuses[it].fetching]
+        present = [node for node in committee.ids if node not in absent]
+        fetching = [
+            node for node in present if node in wait.statuses and wait.statuses[node].fetching
+        ]
         if not fetching or len(present) - len(fetching) >= committee.quorum:
             return None
         clause = (
@@ -280,20 +293,21 @@ class Causes:
 
     def _grown_us(self, wait: Wait) -> int:
         """The validators' longest actual time-out, capped at what the protocol's rules allow."""
-        actual_us = max((it.request_timeout_us for it in wait.statuses.values()), default=0)
+        actual_us = max((status.request_timeout_us for status in wait.statuses.values()), default=0)
         return min(self._allowed_us(wait), actual_us)
 
     def _allowed_us(self, wait: Wait) -> int:
         return self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
 
     def _short_timeout(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if links or disks are too slow for the leader's time-out."""
         cluster, timeout = self._cluster, self._timeout
         if cap_us := self._context.conduct.max_timeout_us:
             is_shared = cap_us == self._context.parameters.max_view_timeout_us
             setting = VIEW_CAP if is_shared else ROUND_CAP
             timeout = LeaderTimeout(cap_us, setting) if wait.attempts > 1 else timeout
         members = self._connectivity.committee.ids
-        writes_us = sorted(cluster.bounds.queue_us(it, "disk", wait.since_us) for it in members)
+        writes_us = sorted(cluster.bounds.queue_us(node, "disk", wait.since_us) for node in members)
         write_us = writes_us[self._connectivity.committee.quorum - 1]
         trip_us = max(self._context.round_trip_us, 2 * cluster.bounds.fault_latency_us)
         slow = timeout.outlasted_by(trip_us, write_us)
@@ -308,9 +322,10 @@ class Causes:
         return Cause(name, clause, timeout.setting, self._faults(members, wait.now_us))
 
     def _leader(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if the validators still follow a leader that has failed."""
         absent = self._absent()
-        leaders = (it.leader for node, it in wait.statuses.items() if node not in absent)
-        if not (leader := next((it for it in leaders if it in absent), "")):
+        leaders = (status.leader for node, status in wait.statuses.items() if node not in absent)
+        if not (leader := next((node for node in leaders if node in absent), "")):
             return None
         how = ABSENCES[absent[leader]]
         clause = f"the leader {leader} was {how}, and the others had not replaced it"
@@ -318,10 +333,13 @@ class Causes:
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
     def _overload(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if the longest delay in any CPU, link or disk queue explains it."""
         nodes = {wait.node, *self._connectivity.committee.ids}
         queue_us = self._cluster.bounds.queue_us
         delay_us, node, queue = max(
-            (queue_us(it, queue, wait.since_us), it, queue) for it in nodes for queue in RESOURCES
+            (queue_us(owner, queue, wait.since_us), owner, queue)
+            for owner in nodes
+            for queue in RESOURCES
         )
         if delay_us <= min(self._timeout.length_us, (wait.now_us - wait.since_us) // STEPS):
             return None
@@ -400,10 +418,11 @@ def was(nodes: Iterable[NodeId]) -> str:
 
 
 class OpaqueCauses(Causes):
-    """The causes under an opaque protocol: only those that would stop every protocol.
+    """The causes under an opaque protocol, whose messages the checks can't read. Only causes that
+    would stop every protocol are named.
 
-    The built-in Raft is known to take its time-outs from the settings. So a time-out that is too
-    short is named too, and so is the estimate for a wait that a correct protocol may cause.
+    The built-in Raft is an exception, because it is known to take its time-outs from the settings.
+    A time-out that is too short is named for it, and so is any cause of a wait that is not overdue.
     """
 
     def find(self, wait: Wait) -> Cause:

@@ -1,4 +1,10 @@
-"""The model of the cluster's state that all liveness checks share. It makes no verdicts."""
+"""The model of the cluster's state that all liveness checks share. It makes no verdicts.
+
+It follows the trace to know each validator's height and view, the open requests, the active faults
+and the *live quorums*: groups of honest, running, well-connected validators that are large enough
+to decide. A *laggard* is a validator that lacks the newest block. An *entry node* relays a client's
+requests.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +59,8 @@ class ValidatorState:
         self.timeouts: Final = rules(context)
         self.accepted: dict[Sequence, int] = {}
         self.committed: dict[Sequence, int] = {}
-        """When the validator accepted each unexecuted proposal, before and after committing it."""
+        """Height -> when the validator accepted its proposal. An entry moves from ``accepted`` to
+        ``committed`` at the commit, and is removed at the execution."""
 
 
 class ClusterState:
@@ -95,6 +102,7 @@ class ClusterState:
         self.flapping: tuple[records.FlappingLinks, ...] = ()
         self._started_us: dict[NodeId, int] = {}
         self._fault_changes: dict[tuple[int, int], int] = {}
+        """(fault's index, start of an activation) -> when that activation last began or ended."""
         self._idle_faults: dict[int, records.FaultChanged] = {}
         """The start of each active fault that is ignored because it had no effect when last
         asked."""
@@ -105,15 +113,15 @@ class ClusterState:
         self.before_block: Final[list[Callable[[Executed], None]]] = []
         """Called for the first execution of each height."""
         self.outage_since_us: Callable[[int], int] = lambda _now_us: 0
-        """Maps the present time to the start of the current outage of the service periods, or to
-        itself without one. Only notes read it; no verdict does."""
+        """Given the present time, returns when the current outage began, or the present time if
+        there is none. Only notes read it; no verdict does."""
         self.sealed_us: int | None = None
         """The end of the measured run, once the checks are given extra time after it."""
         self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
         """Maps an open request to the nodes that censor it, each with the index of its fault. Only
         explanations read it."""
         self.strangers: Final[set[NodeId]] = set()
-        """The new nodes that have never been validators. Their peers owe them no blocks."""
+        """The new nodes that have never been validators. Their peers needn't send them blocks."""
         context.roster.on_join.append(self.strangers.add)
         context.roster.before_turn.append(self._announce)
         context.roster.on_turn.append(self.connectivity.turned)
@@ -155,7 +163,8 @@ class ClusterState:
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
 
     def node_started_last(self) -> NodeId | None:
-        """The node whose first start ``last_fault_us`` counts, unless a fault has that time too."""
+        """The node whose first boot was at ``last_fault_us``; None if a fault changed at that
+        time."""
         at_us = self.last_fault_us
         if at_us in self._fault_changes.values():
             return None
@@ -180,7 +189,9 @@ class ClusterState:
     def shared_quorum(self, node: NodeId, epoch: int, view: View) -> Quorum | None:
         """The oldest live quorum that contains both the node and the leader of the view."""
         both = {node, self.leader(epoch, view)}
-        return next((it for it in self.connectivity.quorums() if both <= it.members), None)
+        return next(
+            (quorum for quorum in self.connectivity.quorums() if both <= quorum.members), None
+        )
 
     def serving_quorum(self, node: NodeId) -> Quorum | None:
         """The oldest live quorum that can decide blocks in the node's view: it contains the node
@@ -189,7 +200,11 @@ class ClusterState:
         place = states[node].epoch, states[node].view
         both = {node, self.leader(*place)}
         for quorum in self.connectivity.quorums():
-            present = {it for it in quorum.members if (states[it].epoch, states[it].view) <= place}
+            present = {
+                member
+                for member in quorum.members
+                if (states[member].epoch, states[member].view) <= place
+            }
             if both <= present and len(present) >= self.connectivity.committee.quorum:
                 return quorum
         return None
@@ -227,7 +242,11 @@ class ClusterState:
     def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
         """The time at which the first honest node in ``sources`` reached ``height``, or None."""
         steps = (self.validators[node].reached for node in sources if node in self.context.honest)
-        firsts = (it[bisect_left(it, (height,))] for it in steps if it and it[-1][0] >= height)
+        firsts = (
+            reached[bisect_left(reached, (height,))]
+            for reached in steps
+            if reached and reached[-1][0] >= height
+        )
         return min((at_us for _, at_us in firsts), default=None)
 
     def detour_us(self, node: NodeId) -> int:
@@ -258,12 +277,15 @@ class ClusterState:
         running = connectivity.running & (context.honest | context.watchers)
         reachable = set(filter(connectivity.is_reachable, running))
         members = [states[node] for node in reachable.intersection(connectivity.committee.ids)]
-        view = 0 if context.protocol.rounds else max((it.view for it in members), default=0)
+        view = 0 if context.protocol.rounds else max((state.view for state in members), default=0)
         place = connectivity.committee.epoch, view
         return (
             reachable != running
             and reachable.isdisjoint(node for node, _, _ in self.laggards())
-            and all((it.epoch, it.view) == place and it.entered_us is not None for it in members)
+            and all(
+                (state.epoch, state.view) == place and state.entered_us is not None
+                for state in members
+            )
         )
 
     def timeout_us(self, quorum: Quorum, at_us: int) -> int:
@@ -274,6 +296,7 @@ class ClusterState:
     # Records
 
     def _announce(self, at_us: int) -> None:
+        """Let the checks judge the state so far, before a record changes it."""
         for callback in self.before_change:
             callback(at_us)
 
@@ -427,6 +450,7 @@ class ClusterState:
         self._fault_changes[record.index, began_us] = record.at_us
 
     def _on_fault_effects(self, record: records.FaultTouched) -> None:
+        """Ignore a fault that had no effect, so that it can't excuse a stall."""
         if record.touched:
             self._count_again(record.index)
         elif record.since_us is not None:

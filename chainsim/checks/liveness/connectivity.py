@@ -1,7 +1,8 @@
-"""Tracks which validators form a live quorum, and since when.
+"""Tracks which validators form a live quorum, and since when. Liveness deadlines count from then.
 
-A quorum is live while its members are honest and running, and no fault impairs their machines or
-the links between them. With gossip, a path through other members replaces a link.
+A quorum is *live* while its members are honest and running, and no fault impairs their machines or
+the links between them. An *impaired* link is unreliable, and a *cut* one carries nothing. With
+gossip, a path through other members replaces a link. An *entry node* relays a client's requests.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import Clients
 
 OWN_ROTATIONS: Final = 16
-"""The views of a variant's own order that are examined, per member. Such an order may give a leader
-several views in a row, and need not repeat."""
+"""The number of views, per member, that are examined if a user's protocol has its own order of
+leaders. Such an order may give a leader several views in a row, and need not repeat."""
 
 _Link = tuple[NodeId, NodeId]
 
@@ -52,14 +53,14 @@ class Connectivity:
         self._entry_nodes: Final = entry_nodes
         self._gossip: Final = gossip
         self._own_order: Final = own_order
-        """A variant's leader of each view; None if the leaders rotate as usual."""
+        """A user's rule for the leader of each view; None if the leaders rotate as usual."""
         self.committee = committee
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
         self.paused: Final[set[NodeId]] = set()
         self.diverged: Final[dict[NodeId, Inability]] = {}
-        """The state of each ``Disqualified`` validator; it may still follow the chain."""
+        """The validators that a wrong state keeps from voting; they may still follow the chain."""
         self._honest: Final = honest
         self._slow: frozenset[NodeId] = frozenset()
         self._impaired: frozenset[_Link] = frozenset()
@@ -146,7 +147,9 @@ class Connectivity:
         """Whether the node is running and has uncut links to enough running members. A client with
         entry nodes needs an honest one that is reachable itself."""
         if node in self._entry_nodes:
-            linked = (it for it in self.honest_entry_nodes(node) if not self.is_cut(node, it))
+            linked = (
+                entry for entry in self.honest_entry_nodes(node) if not self.is_cut(node, entry)
+            )
             return node in self.running and any(map(self.is_reachable, linked))
         peers = sum(
             peer != node and not self.is_cut(node, peer) for peer in self._running_members()
@@ -196,6 +199,7 @@ class Connectivity:
         return max(_clique(inside, set(starmap(_link, cut))), self.largest_group(), key=len)
 
     def _unbridged(self) -> frozenset[_Link]:
+        """The cut links that gossip, if the protocol has it, can't bypass."""
         return unbridged(self._cut, self._running_members()) if self._gossip else self._cut
 
     def quorums(self) -> tuple[Quorum, ...]:
@@ -222,7 +226,9 @@ class Connectivity:
 
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of honest, healthy validators with no impaired link among them."""
-        return _clique(self._healthy_members(), self._impaired | {_link(*it) for it in self._cut})
+        return _clique(
+            self._healthy_members(), self._impaired | {_link(*link) for link in self._cut}
+        )
 
     def interfering(self, group: Collection[NodeId]) -> list[NodeId]:
         """The running members outside ``group`` whose messages may reach it."""
@@ -242,7 +248,9 @@ class Connectivity:
         if node in self._entry_nodes:
             return self._entered_since(node, quorum)
         links = [_link(node, member) for member in quorum.members if member != node]
-        times = sorted(self._link_since.get(it, 0) for it in links if it not in self._impaired)
+        times = sorted(
+            self._link_since.get(link, 0) for link in links if link not in self._impaired
+        )
         needed = min(self._peers_needed(node), len(links))
         if not self.is_healthy(node) or len(times) < needed:
             return None
@@ -265,14 +273,19 @@ class Connectivity:
         return self._running_members().intersection(self._honest) - self._slow
 
     def _find_quorums(self) -> Iterable[Quorum]:
+        """Yield ever larger live quorums, each with the time since which it has been live."""
         healthy = self._healthy_members()
-        links = {it: at_us for it, at_us in self._link_since.items() if healthy.issuperset(it)}
+        links = {
+            link: at_us for link, at_us in self._link_since.items() if healthy.issuperset(link)
+        }
         size = self.committee.quorum - 1
         for at_us in sorted({*map(self.since_us, healthy), *links.values()}):
             nodes = [node for node in healthy if self.since_us(node) <= at_us]
             if len(nodes) <= size:
                 continue
-            bad = [it for it, last_us in links.items() if last_us > at_us or it in self._impaired]
+            bad = [
+                link for link, last_us in links.items() if last_us > at_us or link in self._impaired
+            ]
             members = _clique(nodes, bad)
             if len(members) > size and self._has_leader(members):
                 size = len(members)
@@ -302,7 +315,8 @@ class Connectivity:
         return longest if longest < len(turns) else len(self.committee.leaders)
 
     def _turns(self) -> Sequence[NodeId]:
-        """The leaders of the first views. Two rotations show every run of the usual order."""
+        """The leaders of the first views. The usual order is listed twice, to include the sequences
+        of leaders that wrap around its end."""
         committee = self.committee
         if self._own_order is None:
             return committee.leaders * 2
@@ -315,11 +329,11 @@ def _link(one: NodeId, other: NodeId) -> _Link:
 
 def _clique(nodes: Collection[NodeId], bad: Collection[_Link]) -> frozenset[NodeId]:
     """Greedily drop nodes until no two of the remaining ones share a ``bad`` link."""
-    kept = set(nodes)
-    links = [link for link in bad if kept.issuperset(link)]
+    remaining = set(nodes)
+    links = [link for link in bad if remaining.issuperset(link)]
     while links:
         counts = Counter(node for link in links for node in link)
         worst = max(sorted(counts), key=counts.__getitem__)
-        kept.discard(worst)
+        remaining.discard(worst)
         links = [link for link in links if worst not in link]
-    return frozenset(kept)
+    return frozenset(remaining)

@@ -1,8 +1,9 @@
-"""Determines which validators count as Byzantine in a run.
+"""Determines which validators count as Byzantine in a run, so that the checks exempt them.
 
-A validator is honest until its first hostile fault begins. But real processes and the nodes of an
-external protocol must be known before they start. Most scenarios name them. If a selector depends
-on the run (``primary`` at five seconds), a dry run without checks resolves it.
+Normally a validator is honest until a *hostile* fault, one that makes it break the protocol,
+begins. With real processes or an external protocol, the Byzantine validators must be known before
+the start. Most scenarios name them. If a fault's target depends on the run (whoever is ``primary``
+after five seconds), a dry run without checks finds it.
 """
 
 from __future__ import annotations
@@ -34,18 +35,18 @@ def hostile_validators(
 
     ``dry_run`` runs the scenario with a given recorder, until a given condition holds.
     """
-    apart, faults = frozenset(clocks_apart(scenario)), scenario.faults
+    bad_clocks, faults = frozenset(clocks_apart(scenario)), scenario.faults
     unresolved = {index for index, fault in enumerate(faults) if turns_validators(scenario, fault)}
     if not unresolved:
-        return apart
+        return bad_clocks
     known = world.faults.hostile(scenario.duration)
     if known is not None:
-        return known | apart
-    found: dict[NodeId, None] = dict.fromkeys(apart)
+        return known | bad_clocks
+    byzantine: dict[NodeId, None] = dict.fromkeys(bad_clocks)
 
     def note(record: FaultChanged) -> None:
         if record.active and record.index in unresolved:
-            found.update(dict.fromkeys(record.nodes))
+            byzantine.update(dict.fromkeys(record.nodes))
             fault = faults[record.index]
             if fault.every is None and fault.when is None:  # it picks its targets only once
                 unresolved.remove(record.index)
@@ -53,4 +54,4 @@ def hostile_validators(
     recorder = Recorder()
     recorder.subscribe(FaultChanged, note)
     dry_run(recorder, lambda: not unresolved)
-    return frozenset(found) & {host.id for host in world.validators}
+    return frozenset(byzantine) & {host.id for host in world.validators}

@@ -1,4 +1,8 @@
-"""Derives from a built scenario the configuration that its checks know before the run."""
+"""Builds the ``CheckContext``: the facts about a scenario that its checks know before the run.
+
+These include who is honest, the opening balances, and the worst delays of links, CPUs and disks,
+from which the liveness checks derive their deadlines.
+"""
 
 from __future__ import annotations
 
@@ -36,13 +40,13 @@ def _largest_request(setup: Setup) -> Request:
     planned = setup.plan
     name = max(setup.clients.values(), key=len, default="")
     key, signature = bytes(32), bytes(64)
-    cosigners = max((it.cosigners for it in planned), key=len, default=())
+    cosigners = max((step.cosigners for step in planned), key=len, default=())
     return Request(
         chain=setup.genesis.hash,
         epoch=0,
         sender=name,
         number=NEVER_US,
-        operation=max((it.operation for it in planned), key=len, default=b""),
+        operation=max((step.operation for step in planned), key=len, default=b""),
         public_key=key,
         signature=signature,
         cosignatures=tuple(CoSignature(party, key, signature) for party in cosigners),
@@ -52,26 +56,27 @@ def _largest_request(setup: Setup) -> Request:
 
 def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
     """Maps (node, hardware setting) to the scenario path at which that node overrides it."""
-    found = {}
+    paths = {}
     for path, node, name in own_values(scenario):
         if name.startswith("cpu."):
-            found[node, "[cpu]"] = path.rpartition(".")[0]
+            paths[node, "[cpu]"] = path.rpartition(".")[0]
         else:
-            found[node, name if "." in name else f"network.{name}"] = path
-    return found
+            paths[node, name if "." in name else f"network.{name}"] = path
+    return paths
 
 
 def update_delays(context: CheckContext, setup: Setup) -> None:
-    """Sets the fields of the context that depend on the places and machines of the present nodes.
-    A newcomer may be farther away or slower than the others."""
+    """Sets the context's delays from the cities and machines of the present nodes. Call it again
+    when a node joins, since that may be farther away or slower than the others."""
     world = setup.world
     machines = [host.machine for host in world.validators]
     voters = setup.genesis.committee.n + sum(host.id in world.joined for host in world.validators)
     context.delay_us = world.network.longest_us()
     context.link_recovery_us = world.network.recovery_us()
-    context.cpu_us = max(it.cpu.sign + voters * it.cpu.verify + it.cpu.execute for it in machines)
+    cpus = [machine.cpu for machine in machines]
+    context.cpu_us = max(cpu.sign + voters * cpu.verify + cpu.execute for cpu in cpus)
     if world.KIND == "simulated":
-        context.fsync_us = max(2 * it.disk.fsync for it in machines)
+        context.fsync_us = max(2 * machine.disk.fsync for machine in machines)
         context.execute_us = {host.id: host.machine.cpu.execute for host in world.validators}
     else:
         context.fsync_us = REAL_FSYNC_US

@@ -1,4 +1,9 @@
-"""Gives a run's plan to its dispatcher, and connects that to the ledger, network and nodes."""
+"""Gives a run's plan to its dispatcher, and connects the dispatcher to ledger, network and nodes.
+
+The *plan* lists all transactions (*steps*) of a scenario. The *dispatcher* hands each to its client
+when it is due and the steps that it depends on have results. A step's ``place`` describes those
+dependencies, and is None if it never waits.
+"""
 
 from __future__ import annotations
 
@@ -45,13 +50,15 @@ def new_steps(setup: Setup) -> Iterator[DispatchStep]:
 
 
 def new_dispatcher(setup: Setup, context: CheckContext, *, has_nodes: bool = True) -> Dispatcher:
-    """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
+    """Creates the dispatcher for the steps of ``new_steps``. ``Permissions`` explains
+    ``has_nodes``."""
     quorum = setup.scenario.consensus.quorum
     permissions = Permissions(Register.of(setup.genesis), has_nodes=has_nodes, quorum=quorum)
     if has_nodes and not any(setup.places):
         return Dispatcher(setup.world.settings, setup.genesis, permissions=permissions)
-    parties = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
-    if any(step.cut_off_us for step in setup.plan):  # Such a step waits for unordered ones too.
+    parties = {step.party for step, place in zip(setup.plan, setup.places, strict=True) if place}
+    # A step with a cut-off time also waits for steps that have no place in the order.
+    if any(step.cut_off_us for step in setup.plan):
         parties = {step.party for step in setup.plan}
     return Dispatcher(
         setup.world.settings,
@@ -82,8 +89,8 @@ def schedule_plan(setup: Setup) -> None:
 def connect_dispatcher(
     setup: Setup, context: CheckContext, recorder: Recorder, add_user: Callable[[NodeId], None]
 ) -> None:
-    """Lets the dispatcher start newcomers, and follow the ledger. It follows the network too if any
-    step has an order. ``add_user`` is as in ``Joining``."""
+    """Lets the dispatcher start nodes that join later, and follow the ledger. If any step waits for
+    others, it also follows which clients can be served. ``add_user`` is as in ``Joining``."""
     world = setup.world
     world.dispatch.on_due = Joining(setup, context, add_user).on_due
     world.dispatch.on_access = setup.nodes.set_access

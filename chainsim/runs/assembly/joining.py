@@ -1,7 +1,9 @@
-"""Starts a newcomer's client or node when its step is due.
+"""Starts the client or node of a party that joins during a run, when its first step is due.
 
-The verbs of a file and typed verbs share this path, and nothing at the start of a run mentions a
-newcomer. So a run takes a typed verb as it goes, and its saved scenario has the same digest.
+Parties join through *verbs*, actions such as ``onboard`` (a new party) or ``admit`` (a new
+validator). A verb comes from the scenario file, or is *typed* by a user during the run. Both kinds
+take this path, and nothing at the start of a run mentions a newcomer. So a run with a typed verb
+has the same trace as a replay of its saved scenario.
 """
 
 from __future__ import annotations
@@ -19,12 +21,13 @@ from scenarios.plan.order import body_of
 
 
 class Joining:
-    """Adds the nodes that a step needs to a running world, and to the roster of its checks."""
+    """Adds the nodes that a step needs to a running world, and tells the checks about them."""
 
     def __init__(
         self, setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
     ) -> None:
-        """``add_user`` is called with a client whose absence is an outage from now on."""
+        """``add_user`` is called with each client whose downtime counts as an outage from now
+        on."""
         self._setup: Final = setup
         self._context: Final = context
         self._add_user: Final = add_user
@@ -39,7 +42,7 @@ class Joining:
             self._start_client(now_us, party)
         if plan.is_typed or step.client in world.joined:
             self._add_user(step.client)
-        # A script states its own keys, and runs no node for them.
+        # A raw transaction from a script brings its own keys, and no node is started for them.
         if plan.type == "VALIDATOR_UPDATE" and (plan.verb or plan.fault is not None):
             match body_of(plan):
                 case ValidatorUpdate(change="add", validator=node, public_key=key):

@@ -1,6 +1,8 @@
-"""Decides when to abandon a run that continues, after its end, to finish its open requests.
+"""Decides when to give up on a run that keeps sending messages without finishing any request.
 
-Liveness is then not judged. This happens when time-outs are far too short for a link.
+After its duration, a run continues until its open requests are final or overdue. If time-outs are
+far too short for a link, that can take a huge number of messages. The run is then abandoned, and
+liveness is not judged.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ SETTLING_MESSAGES: Final = 500_000
 SETTLING_ROUNDS: Final = 200
 """The cap is ``SETTLING_MESSAGES``, or this many all-to-all rounds if they have more messages."""
 OVERTIME: Final = 10
-"""The factor by which the cap is extended, once, if a check's deadline is that near."""
+"""The factor by which the cap is extended, once, if that lets a check reach its deadline."""
 
 
 class MessageCap:
@@ -35,9 +37,11 @@ class MessageCap:
         world, finals = self._world, self._suite.cluster.requests.finals
         sent, now_us = world.traffic()[0], world.now_us
         cap = max(SETTLING_MESSAGES, SETTLING_ROUNDS * len(world.validators) ** 2)
+        # Each request that becomes final restarts the count.
         if self._finals != finals:
             self._finals, self._give_up_at, self._counted_from_us = finals, sent + cap, now_us
         if sent > self._give_up_at and self._counted_from_us is not None:
+            # Estimate how far an extension would get, at the message rate so far.
             until_us = now_us + OVERTIME * (now_us - self._counted_from_us)
             self._counted_from_us = None
             if self._suite.on_message_cap(until_us):

@@ -1,4 +1,10 @@
-"""The nodes of a scenario, and how each is created when its process starts."""
+"""Creates the validators, clients and observers of a scenario, anew at each start of a process.
+
+Each *party* (an institution or investor) sends through a client, and some also run a validator.
+*Newcomers* join during the run through a *verb* such as ``onboard`` or ``admit``, which comes from
+the file or is *typed* by a user. A *candidate* is a node that follows the chain until it may vote.
+The *council* is the validators' parties, which co-sign changes of the validator set.
+"""
 
 from __future__ import annotations
 
@@ -79,12 +85,16 @@ def _nearest_first(world: World, client: NodeId, nodes: Iterable[NodeId]) -> tup
     """Sort nodes by the median round trip from a client. Among equals, the client's own validator
     comes first, then those in its city, and then the order of the file decides."""
     hosts, latency = world.network.hosts, world.settings.latency
-    here, own = hosts[client].city, hosts[client].house
+    here, own_validator = hosts[client].city, hosts[client].house
 
     def distance(node: NodeId) -> tuple[int, bool, bool]:
         there = hosts[node].city
         links = latency.between(here, there), latency.between(there, here)
-        return sum(link.delay_us(QUANTILES // 2) for link in links), node != own, there != here
+        return (
+            sum(link.delay_us(QUANTILES // 2) for link in links),
+            node != own_validator,
+            there != here,
+        )
 
     return tuple(sorted(nodes, key=distance))
 
@@ -112,10 +122,11 @@ class NodeFactories:
         have been replaced and switched off."""
         self._configured_observers: Final = spec.observers
         self._observers: Final = set(spec.observers)
-        """The list in every validator's configuration, which ``set_access`` edits."""
+        """The non-voting nodes that validators give blocks to; ``set_access`` edits the set."""
         self._candidates: Final[set[NodeId]] = set()
         self._planned_candidates: Final[set[NodeId]] = set()
-        """The nodes that the file admits, for a user's replica that copies its observers."""
+        """The nodes that the file will admit. A user's replica may copy its list of observers at
+        boot, and so must be told of them in advance."""
         self._spec: Final = replace(spec, directory=self.directory, candidates=self._candidates)
         self._machines: Final = world_settings(scenario)
         self._cities: Final = investor_cities(scenario) | client_cities(scenario)
@@ -156,8 +167,11 @@ class NodeFactories:
         if starts_all:
             parties = list(everybody)
             world.latecomers.clear()
-        if len(everybody) > len(parties) or any(it.verb and it.verb.spec.admit for it in plan):
-            world.network.allows_look_ahead = False  # CPUs don't foresee that a step boots a node
+        if len(everybody) > len(parties) or any(
+            step.verb and step.verb.spec.admit for step in plan
+        ):
+            # A node that works ahead of the scheduler can't foresee that a step will boot another.
+            world.network.allows_look_ahead = False
         self._add_services(world, foreseen)
         for step in plan:
             self.supply_keys(step)
@@ -187,7 +201,8 @@ class NodeFactories:
                 continue
             client = self.client_of(name)
             world.latecomers[client] = client
-            # The name means the node, but a typed `admit` can't change what it has meant so far.
+            # A fault that names the party then means its node. But if the name already meant its
+            # client, a typed `admit` must not change that in the middle of the run.
             if verb.admit and not (verb.typed and name in world.latecomers):
                 world.latecomers[name] = name
             world.latecomers.setdefault(name, client)

@@ -74,9 +74,11 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         client_queue=shared.limits.client_queue,
         release_ignores_hold_until=scenario.as_release in ("0.13.0", "0.14.0"),
     )
-    # A saved test must skip as its original did, wherever it ends.
+    # Use the original duration of a scenario that was saved and shortened, so that it skips idle
+    # time exactly as the original run did.
     is_long = (scenario.plan_until or scenario.duration) > derived_facts.LONG_RUN_US
-    # Without estimates, these runs would skip nothing in their first hour.
+    # With random loss or a user's protocol, idle time can be skipped only by estimating what would
+    # have happened. Allow that from the start, or a long run would simulate its whole first hour.
     if is_long and (settings.is_unreliable or allows_skipping(scenario.consensus.protocol)):
         return replace(settings, estimates_from_us=0)
     return settings

@@ -1,4 +1,10 @@
-"""Populates a world with a scenario's nodes, keys, genesis and planned submissions."""
+"""Populates a simulated world with a scenario's nodes, keys, genesis and planned transactions.
+
+``Setup`` is the base class of ``Simulation``, without checks or measurement. The *plan* lists every
+transaction that the scenario will submit. A *verb* is an action of several transactions, such as
+``admit`` (add a validator); it comes from the file or is *typed* by a user during the run. An
+*external* protocol runs in a child process.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +70,7 @@ class Setup:
     """A world populated with a scenario's nodes, with nothing scheduled yet."""
 
     FOLLOWS_PLAN = True
-    """Whether business days begin when the scenario plans them."""
+    """Whether the run executes the scenario's plan; False for a deployed network."""
 
     def __init__(
         self,
@@ -130,8 +136,9 @@ class Setup:
         self._reserve_node_names(starts_all=starts_all)
 
     def _reserve_node_names(self, *, starts_all: bool) -> None:
-        """Let faults name the nodes that the file's verbs start. A typed verb is left out, because
-        it can't change what a name has meant so far, and ``at_once`` keeps the names of 0.13.0."""
+        """Lets faults name the nodes that the file's ``admit`` verbs will start. Typed verbs are
+        left out, since a name can't change its meaning during a run. So are verbs with ``at_once``,
+        which keep the behaviour of release 0.13.0."""
         late = self.nodes.newcomers
         for step in self.plan:
             verb = step.verb.spec if step.verb else None

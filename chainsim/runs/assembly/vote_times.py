@@ -15,27 +15,28 @@ from scenarios.tables.settings import settings_of
 def quorum_round_trip_us(scenario: Scenario) -> int:
     """The median round trip from the worst-placed validator to its nearest quorum, without faults.
     A leader needs this time to collect votes."""
-    model, cities = model_of(scenario.network.latency), [it.city for it in scenario.validators]
+    model = model_of(scenario.network.latency)
+    cities = [validator.city for validator in scenario.validators]
     one_way_us = {
         (a, b): model.between(a, b, scenario.network.jitter).delay_us(QUANTILES // 2)
         for a in set(cities)
         for b in set(cities)
     }
 
-    def of(index: int, city: str) -> int:
+    def round_trip_us(index: int, city: str) -> int:
         others = cities[:index] + cities[index + 1 :]
         return _of_quorum(
             scenario, [0, *(one_way_us[city, b] + one_way_us[b, city] for b in others)]
         )
 
-    return max(of(index, city) for index, city in enumerate(cities))
+    return max(round_trip_us(index, city) for index, city in enumerate(cities))
 
 
 def timeout_warning(scenario: Scenario) -> str:
     """A warning if links or disks are too slow for the leader's time-out; otherwise empty."""
     timeout = leader_timeout(declared(scenario), settings_of(Parameters, scenario.consensus))
-    own = (it.disk.fsync if it.disk else None for it in scenario.validators)
-    fsync_us = _of_quorum(scenario, [scenario.disk.fsync if us is None else us for us in own])
+    own_us = (validator.disk.fsync if validator.disk else None for validator in scenario.validators)
+    fsync_us = _of_quorum(scenario, [scenario.disk.fsync if us is None else us for us in own_us])
     round_trip_us = quorum_round_trip_us(scenario)
     if not timeout.outlasted_by(round_trip_us, fsync_us):
         return ""

@@ -1,1 +1,1 @@
-"""Executes a scenario and writes its run folder. Start at ``recorded``."""
+"""Executes a scenario and writes its output files to a folder. Start reading at ``recorded``."""

@@ -1,7 +1,8 @@
-"""``forensics.json``: the forks of a run and the proofs against their culprits.
+"""Writes and reads ``forensics.json``: a run's forks, and the proofs against their culprits.
 
-The release that makes a forked run also investigates it, because a later release may execute the
-seed differently.
+A fork is a pair of conflicting decisions, and a proof shows with signed messages that a validator
+broke the protocol. The findings are stored with the run, because a later release may execute the
+seed differently and so could not reproduce them.
 """
 
 from __future__ import annotations
@@ -49,12 +50,12 @@ def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
     agrees = all(check.ok for check in result.checks if check.name == Agreement.name)
     if agrees or not logs.are_kept:
         return result.fork
-    found = logs.investigate()
-    if found.findings.forks:
-        write_file(folder / FORENSICS, msgspec.json.encode(_content(found)))
+    investigation = logs.investigate()
+    if investigation.findings.forks:
+        write_file(folder / FORENSICS, msgspec.json.encode(_content(investigation)))
     if result.fork is None:
         return None
-    paths = write_found(folder, found.findings.proofs, found.origin)
+    paths = write_found(folder, investigation.findings.proofs, investigation.origin)
     proofs = (
         replace(proof, evidence=path.relative_to(folder).as_posix())
         for proof, path in zip(result.fork.proofs, paths, strict=True)
@@ -62,17 +63,18 @@ def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
     return replace(result.fork, proofs=tuple(proofs))
 
 
-def _content(found: Investigation) -> StoredForks[Message]:
+def _content(investigation: Investigation) -> StoredForks[Message]:
+    origin, findings = investigation.origin, investigation.findings
     forks = tuple(
         forensics.Fork(replace(fork.first, votes={}), replace(fork.second, votes={}))
-        for fork in found.findings.forks
+        for fork in findings.forks
     )
     return StoredForks(
-        chain=found.origin.chain,
-        committees={epoch: it.members for epoch, it in found.origin.committees.items()},
-        honest=found.honest,
+        chain=origin.chain,
+        committees={epoch: committee.members for epoch, committee in origin.committees.items()},
+        honest=investigation.honest,
         forks=forks,
-        proofs=found.findings.proofs,
+        proofs=findings.proofs,
     )
 
 

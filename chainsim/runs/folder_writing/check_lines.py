@@ -1,4 +1,4 @@
-"""Converts the results of checks to the plain values of a summary."""
+"""Converts the results of a run's checks to the plain records ("lines") of its saved summary."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def check_line(check: CheckResult) -> CheckLine:
 
 def first_violation(checks: Iterable[CheckResult]) -> FirstViolation | None:
     """The earliest finding of any check."""
-    found = [
+    violations = [
         FirstViolation(
             check=check.name,
             at_us=finding.at_us,
@@ -51,12 +51,14 @@ def first_violation(checks: Iterable[CheckResult]) -> FirstViolation | None:
             meaning=finding.what,
             stall=finding.stall,
             claims=tuple(
-                ClaimLine(it.node, it.at_us, it.claim.key, claimed_value(it.claim))
-                for it in finding.claims
+                ClaimLine(
+                    claimed.node, claimed.at_us, claimed.claim.key, claimed_value(claimed.claim)
+                )
+                for claimed in finding.claims
             ),
         )
         for check in checks
         if not check.ok
         for finding in check.findings
     ]
-    return min(found, key=lambda violation: violation.at_us, default=None)
+    return min(violations, key=lambda violation: violation.at_us, default=None)

@@ -52,7 +52,8 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
 
 
 def _new_folder(parent: Path, prefix: str) -> Path:
-    """Like ``mkdtemp``, whose folders other users of Windows can't read, even after ``chmod``."""
+    """Creates a folder with a random name. ``mkdtemp`` won't do: on Windows, other users can't read
+    its folders, even after ``chmod``."""
     while True:
         folder = parent / (prefix + os.urandom(4).hex())  # noqa: TID251 - no result depends on it
         with suppress(FileExistsError):
@@ -77,8 +78,8 @@ def require_room(parent: Path, scenario: str, seed: int) -> None:
 
 
 def _require_database(folder: Path) -> None:
-    """Raises ``Unwritable`` unless SQLite can lock a file in a run's folder. It takes only paths
-    of about 500 bytes, and some network file systems have no locks."""
+    """Raises ``Unwritable`` unless SQLite can lock a file in a run's folder. SQLite accepts paths
+    of only about 500 bytes, and some network file systems have no locks."""
     # The suffix leaves room for the number that ``finish`` adds to a repeated run.
     trial = folder.absolute() / f"{CHAIN}.99"
     try:

@@ -1,4 +1,15 @@
-"""Executes a scenario and writes its run folder: trace, summary, chain and evidence."""
+"""Executes a scenario and writes its *run folder*, from which it can be inspected and replayed.
+
+The folder gets the resolved scenario, the trace, the chain's database, evidence against Byzantine
+validators, and the summary. Start reading at ``record``. Its steps are ordered so that a failure
+leaves something useful, and nothing misleading:
+
+1. Work in a hidden folder, because the final name contains the trace's digest.
+2. Write the scenario first, so that even a run that crashes can be repeated.
+3. Run, while the recorder writes the trace.
+4. Write evidence and chain, and rename the folder.
+5. Write the summary last, because it contains the folder's final path.
+"""
 
 from __future__ import annotations
 
@@ -66,7 +77,8 @@ class Played(NamedTuple):
 
 
 Player = Callable[[Scenario, Callable[[], Recorder]], Played]
-"""A function that runs a scenario. It calls its second argument for each new recorder it needs."""
+"""A function that drives a run, as the dashboard does. Whenever it builds a simulation, it calls
+its second argument for a new recorder."""
 
 Run = Callable[[Simulation, Callable[[Progress], None] | None], RunResult]
 """A function that runs a simulation to its end, and reports to a progress callback."""
@@ -82,14 +94,16 @@ def run_recorded(
     further: tuple[str, ...] = (),
     run: Run | None = None,
 ) -> RunSummary:
-    """Like ``record``, but returns only the summary. It also takes a scenario with a schedule."""
+    """Like ``record``, but returns only the summary, and also accepts a scenario with a
+    schedule."""
     if scenario.schedule is not None and player is None:
         return record_steps(scenario, runs, level)[0]
     return record(scenario, runs, level, progress, player, further=further, run=run)[0]
 
 
 def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSummary, RunResult]:
-    """Like ``record``, for a scenario with a schedule. The run is traced once it is over."""
+    """Like ``record``, for a scenario with a *schedule*: a fixed list of events for the protocol
+    alone, without ledger or clients. The trace is written after the run."""
     from chainsim.runs.schedule_run import ScheduledRun
 
     code = fingerprints(scenario)
@@ -112,6 +126,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
                 _write_summary(final, summary)
         except OSError as error:
             raise new_folder.Unwritable(f"can't write to {runs}: {error.strerror}") from error
+    # Raise only now, so that the folder is complete and can be used to debug the protocol.
     if run.error is not None:
         raise RunFailed(final) from run.error
     return summary, result
@@ -127,18 +142,21 @@ def record(
     further: tuple[str, ...] = (),
     run: Run | None = None,
 ) -> tuple[RunSummary, Played]:
-    """Runs ``scenario`` and writes its run folder under ``runs``.
+    """Runs ``scenario`` and writes its run folder under ``runs``; ``level`` is the trace's detail.
 
     ``player``, if given, drives the run. Otherwise the run goes to its end with the optional checks
     in ``further``, reporting to ``progress``. ``run``, if given, replaces ``Simulation.run``, and
-    may subscribe to the simulation first. A steady load may be simulated again, for its verdict or
-    its bottleneck, which also reports to ``progress``.
+    may subscribe to the simulation first. A workload with a constant rate may be simulated again,
+    to see whether the network keeps up or what limits it; that also reports to ``progress``.
 
     Raises ``new_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
     ``Abandoned``, or that a signal cuts off without a result, leaves no folder.
     """
+    # Refuse before creating the folder, or the refusal would be saved as a failed run.
     require_memory(scenario)
-    code = fingerprints(scenario)  # now, because a file may be edited during the run
+    # Hash the user's code now, because a file may be edited during the run. A replay compares
+    # these hashes to explain why it differs.
+    code = fingerprints(scenario)
     with new_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         recorder, collector = Recorder(), Collector()
 
@@ -148,7 +166,9 @@ def record(
             recorder.close()
             recorder = Recorder(level, folder / run_folder.TRACE if level != "off" else None)
             collector = Collector()
-            if command_of(scenario.consensus.protocol) is not None:  # others are simply replayed
+            # The collector builds a timeline of events for debugging. Only an external program
+            # needs it saved; any other protocol's timeline can be rebuilt by a replay.
+            if command_of(scenario.consensus.protocol) is not None:
                 collector.listen(recorder)
             return recorder
 
@@ -164,31 +184,41 @@ def record(
                 wall_s = wall_clock.seconds_since(start_ns)
             else:
                 simulation = build(scenario, recorder, memoise=True, further=further)
+                # A full timeline drops its older half, which must not lose the first violation.
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
+                # A load test may be too short for a verdict; a longer probe then supplies one.
                 simulation.measurement.revise_loads = partial(_with_probe, progress)
                 result, wall_s = play(simulation, progress, run=run)
                 played = Played(scenario, simulation, result)
+            # Flush the trace. Windows also can't rename a folder that has an open file.
             recorder.close()
             if played.result.exit_code:
                 collector.save(folder / run_folder.TIMELINE)
-            if played.scenario is not scenario:  # the player added faults
+            # The player may have added faults, without which a replay would be a different run.
+            if played.scenario is not scenario:
                 _write_scenario(folder, played.scenario)
             load = _with_bottlenecks(played, progress)
             with gc_disabled():
                 summary = _save(folder, played, wall_s, code, load)
         except (RunFailed, new_folder.Unwritable):
-            raise  # the folder already has its final name, or can't get it
+            raise  # The handler below would rename a folder that is renamed already, or can't be.
         except BaseException as error:
-            with suppress(OSError):  # keep the partial output even if the disk is full
+            # A crash is when the output matters most, so keep it. A full disk must not hide the
+            # original error.
+            with suppress(OSError):
                 recorder.close()
                 collector.save(folder / run_folder.TIMELINE)
+            # Other code may have turned a termination signal into another exception. Restore it, or
+            # a killed run would be reported as a bug.
             raise_if_terminated()
             if isinstance(error, new_folder.CUTS):
-                raise
+                raise  # A signal or the deadline: ``unfinished`` removes the folder.
             name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
-            kept = new_folder.finish(folder, name)
+            partial_folder = new_folder.finish(folder, name)
+            # Running out of memory, or a user's protocol deciding an unknown digest, is no internal
+            # error. Callers need to see those exceptions as they are.
             if isinstance(error, Exception) and not isinstance(error, MemoryError | ForeignDigest):
-                raise RunFailed(kept) from error
+                raise RunFailed(partial_folder) from error
             raise
     return summary, played
 
@@ -208,7 +238,7 @@ def play(
     try:
         if until_us is not None:
             simulation.world.run(until_us, progress=progress)
-            raise Interrupted
+            raise Interrupted  # Share the handler below, which evaluates an unfinished run.
         result = simulation.run(progress) if run is None else run(simulation, progress)
     except Interrupted:
         result = simulation.finish("interrupted")
@@ -221,6 +251,7 @@ def _with_probe(
     requests: Requests,
     loads: Sequence[ServedLoad],
 ) -> Sequence[ServedLoad]:
+    """The ``loads`` of a load test, with the verdict of a longer simulation if one is needed."""
     from chainsim.runs.load_tests.load_probe import with_probe  # only load tests need it
 
     with suppress(Interrupted):  # the run itself is complete, and worth saving
@@ -229,9 +260,11 @@ def _with_probe(
 
 
 def _with_bottlenecks(played: Played, progress: Callable[[Progress], None] | None) -> Load:
-    """The run's figures of load, with the bottleneck of each steady load that fell behind."""
+    """The run's load figures, with the bottleneck of each constant-rate load that fell behind."""
     scenario, _, result = played
     load = result.measures.load
+    # Finding a bottleneck repeats the run with meters. Real processes wouldn't behave the same
+    # again, and a user who has interrupted doesn't want to wait.
     can_repeat = result.world == "simulated" and result.ended != "interrupted"
     if not (can_repeat and any(steady.behind_us for steady in load.steady)):
         return load
@@ -256,6 +289,7 @@ def _save(
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = new_folder.finish(folder, name)
     try:
+        # The folder is visible now, so a signal must not leave it there without a summary.
         with new_folder.removed_if_cut(final):
             summary = summarise(scenario, result, wall_s, final.as_posix(), misbehaviour, code)
             summary = msgspec.structs.replace(summary, fork=fork, load=load)
@@ -266,11 +300,13 @@ def _save(
 
 
 def _write_scenario(folder: Path, scenario: Scenario) -> None:
+    # The header notes Python's hash seed, if the protocol's behaviour may depend on it.
     header = hash_seed.header(scenario.consensus.protocol)
     write_file(folder / run_folder.SCENARIO, header + resolved_toml(scenario))
 
 
 def _write_summary(folder: Path, summary: RunSummary) -> None:
+    # Run folders get shared, so don't store an absolute path of this machine.
     stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(folder))
     write_file(folder / run_folder.SUMMARY, to_json(stored, indent=2))
 

@@ -73,7 +73,8 @@ def _write_blocks(
 
 
 def _final_ledger(simulation: Simulation, chain: Sequence[Block]) -> Ledger | None:
-    """A ledger with the last block's state; None if all that had it are down or are processes."""
+    """An honest validator's ledger at the last block. None if no such validator is up, or if the
+    validators are real processes."""
     root = chain[-1].header.state_root
     for node in map(simulation.context.node_of, sorted(simulation.context.honest)):
         if isinstance(node, Validator) and node.ledger.state_root == root:

@@ -1,7 +1,11 @@
-"""The rows of a run's tables, as ``chain.sqlite`` stores them and the exports and Python give them.
+"""Flattens a run's measurements into table rows, for ``chain.sqlite``, the exports and the API.
 
-A column that ends in ``_at`` has the local date and time in a deployment or a run with real
-days, the business date in one with compressed days, and is empty otherwise.
+Rows are plain tuples, so the order of their values must match the columns of their table. A *batch*
+is one movement of value, which may concern many accounts, as a coupon payment does.
+
+A column that ends in ``_at`` is filled by a ``Stamp``. It has the local date and time in a
+deployment or a run with 24-hour days, the business date if days are shortened, and is empty
+otherwise.
 """
 
 from __future__ import annotations
@@ -30,6 +34,7 @@ from scenarios.workload import Submission
 
 Row = tuple[object, ...]
 Stamp = Callable[[int | None], str | None]
+"""Formats a virtual time in microseconds as a date, or a date and time."""
 
 _NO_DELIVERY: Final = Leg("", "", "", 0)
 _SAME: Final = Comparison()
@@ -39,15 +44,15 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each request by due time, then for those planned after the end."""
     requests = tables.requests
     parts = {
-        (row.client, row.ticket): found
-        for own in requests.by_client().values()
-        for row, found in requests.parts(own)
+        (row.client, row.ticket): durations_us
+        for client_rows in requests.by_client().values()
+        for row, durations_us in requests.parts(client_rows)
     }
     clock = tables.settlements.clock
     payments = {
-        (it.plan.origin.client, it.plan.origin.ticket): it
-        for it in (tables.settlements.rows if clock.hours else ())
-        if it.plan.origin and it.due.requested_us is not None
+        (batch.plan.origin.client, batch.plan.origin.ticket): batch
+        for batch in (tables.settlements.rows if clock.hours else ())
+        if batch.plan.origin and batch.due.requested_us is not None
     }
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
@@ -76,6 +81,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     for row in requests.planned:
         if row.plan and requests.outcome(row) == "not-due":
             head = row.client, row.plan.party, None, None, row.type, row.plan.path.rstrip(".")
+            # A request that was never due has no values for the remaining 24 columns.
             yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 24)
 
 
@@ -89,9 +95,9 @@ def _payment(plan: Submission | None) -> Row:
 
 def service_rows(service: Service, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each period of service or outage."""
-    for it in service.periods:
-        stamps = stamp(it.from_us), stamp(it.until_us)
-        yield it.state, it.from_us, it.until_us, it.length_us, it.cause, *stamps
+    for period in service.periods:
+        stamps = stamp(period.from_us), stamp(period.until_us)
+        yield period.state, period.from_us, period.until_us, period.length_us, period.cause, *stamps
 
 
 def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
@@ -125,6 +131,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
 
 
 def _comparison(other: Comparison | None, own_cause: Cause | None) -> Row:
+    """The columns that compare a settlement with the same one in the run without faults."""
     other = other or _SAME
     root = other.cause or own_cause
     return other.effect, root and cause(root), other.outcome, other.value, other.settled_us
@@ -137,8 +144,8 @@ def liquidity_rows(table: SettlementTable, clock: Clock) -> Iterator[Row]:
     default = Bounds() if table.clock.timed else (None, None)
     for need in usage(table, bounds):
         head = need.date and need.date.isoformat(), need.party, need.currency
-        own = bounds.get((need.date, need.party, need.currency), default)
-        yield *head, need.used, need.baseline_used, *own
+        party_bounds = bounds.get((need.date, need.party, need.currency), default)
+        yield *head, need.used, need.baseline_used, *party_bounds
 
 
 def credit_rows(table: SettlementTable) -> Iterator[Row]:

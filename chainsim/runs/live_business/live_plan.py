@@ -1,7 +1,9 @@
-"""Enters an added verb into the plan of a running simulation, which all figures of money read.
+"""Inserts a verb that a user has added into the plan of a running simulation.
 
-The verb's steps get the positions that they have in the saved scenario. Only steps that are not
-yet due move, and no record has named those.
+A *verb* is an action such as ``pay``, and its transactions are *steps*. The *plan* lists all steps
+of a run, and the figures about money are computed from it. The new steps get the positions that
+they will have in the saved scenario, so that its replay is the same run. Only steps that are not
+yet due shift, and no trace record refers to those yet.
 """
 
 from __future__ import annotations
@@ -18,8 +20,8 @@ from scenarios.workload.base import Submission
 
 
 def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], verb: int) -> bool:
-    """Plan the scheduled steps ``added``, of verb number ``verb`` in the last workload of
-    ``scenario``. If this returns False, the run must be built again."""
+    """Insert ``added``, the already scheduled steps of verb number ``verb`` in the last workload of
+    ``scenario``. Returns False if that is impossible, and the run must be built again."""
     events, times_us = run.world.scheduler.client_events(), {step.at_us for step in added}
     for at_us, event in events:
         if at_us in times_us and (not isinstance(event, DispatchStep) or phase_of(event.plan) > 0):
@@ -30,7 +32,7 @@ def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], ve
     path = f"workload[{workload}].steps[{verb}]"
     upcoming = [event for _, event in events if isinstance(event, DispatchStep)]
     for index, step in enumerate(upcoming, len(run.plan) + len(added) - len(upcoming)):
-        if step.index < 0:
+        if step.index < 0:  # An added step has no position yet.
             run.plan.insert(index, replace(step.plan, workload=workload, path=path))
             run.places.insert(index, None)
         step.index = index
@@ -42,8 +44,9 @@ def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], ve
 def _changes_past(run: Simulation, scenario: Scenario, added: list[Submission]) -> bool:
     """Whether the steps may change what the run has derived from its whole plan at the start."""
     senders = {step.party for step in run.plan if step.workload is not None}
-    if any(it.cut_off_us for it in run.plan) and any(it.party not in senders for it in added):
-        return True  # a cut-off waits for the senders of the plan
+    has_cut_off = any(step.cut_off_us for step in run.plan)
+    if has_cut_off and any(step.party not in senders for step in added):
+        return True  # A step with a cut-off time waits for the senders known at the start.
     for fault in scenario.faults:
         is_fixed = fault.when is None and "primary" not in fault.selectors()
         if run.session is not None and fault.makes_hostile() and not is_fixed:

@@ -1,7 +1,11 @@
 """Adds verbs to a running simulation, and reports their outcomes.
 
-The dispatcher treats them like those of a file. So the scenario with a last workload
-``Verbs(steps=...)`` of the added verbs, in the order of their times, has the same digest.
+A *verb* is an action such as ``pay``, which sends one or more transactions (*steps*). A verb with
+the same *reference* as an earlier one is a repetition, and gets that one's outcome. The verb
+``move`` takes customers to another custodian, with one *lane* of steps for each.
+
+Added verbs are dispatched like those of a file. So appending them to the scenario, as a last
+workload ``Verbs(steps=...)`` in the order of their times, reproduces the run exactly.
 """
 
 from __future__ import annotations
@@ -31,7 +35,7 @@ from scenarios.workload.verbs import Verbs, planner_after, submissions_of
 _MEMBERSHIP: Final = frozenset({"VALIDATOR_UPDATE", "LICENCE_SET"})
 """The transactions that can change the validator set."""
 _NEEDING_STOCK: Final = frozenset({"VAULT_ATTEST", "COMMODITY_MINT"})
-"""The transactions of the issues and workloads that are planned differently after a report."""
+"""The transaction types whose planning depends on a vault's latest reported stock."""
 
 
 class NeedsNewPlan(VerbError):
@@ -47,9 +51,9 @@ class SentVerb(msgspec.Struct):
     first: SentVerb | None = None
     """For a repetition: the verb whose outcome it gets."""
     run: VerbRun | None = None
-    """None until the verb is due. Of a ``move`` that has ended, the lane that decided it."""
+    """None until the verb is due. For an ended ``move``, the lane that decided its outcome."""
     lanes: dict[str, VerbRun] = {}
-    """By customer: the lanes of a ``move`` that have ended."""
+    """Customer -> lane, for the lanes of a ``move`` that have ended."""
     outcome: VerbOutcome | None = None
     """None until the verb has ended, and has released all that it can for now."""
 
@@ -74,19 +78,21 @@ class LiveVerbs:
         )
         self._followed: Final[dict[str, SentVerb]] = {}
         self.referenced: Final[dict[tuple[str, str], SentVerb]] = {}
-        """By owner and reference: the first verb that has used it."""
+        """(owner, reference) -> the first verb that has used that reference."""
         self._settlements: Final[dict[tuple[str, int, int], Receipt]] = {}
-        """By sender, request number and height. A reply doesn't say what they delivered."""
-        self._follow([it for it in simulation.plan if it.verb and it.verb.spec.reference])
+        """(sender, request number, height) -> a settlement's receipt. It says what was delivered,
+        which the client's reply doesn't."""
+        self._follow([step for step in simulation.plan if step.verb and step.verb.spec.reference])
         simulation.world.recorder.subscribe(records.Executed, self._on_executed)
         simulation.world.dispatch.on_verb = self._on_verb
 
     def plain(self, verb: Verb) -> Verb:
-        """A typed verb in the form to add and to save. Raises ``VerbError``."""
+        """Normalise a verb that a user has typed, for adding and saving. Raises ``VerbError``."""
         return plain_verb(self._amounts, verb)
 
     def warning(self, verb: Verb) -> str:
-        """A doubt about the price or the side effects of a ``plain`` verb; empty without any."""
+        """A warning about the price or the side effects of a ``plain`` verb; empty if there is
+        none."""
         if VERBS[verb.kind].may_upgrade and verb.at is not None:
             later = {step.type for step in self._simulation.plan if step.at_us >= verb.at}
             version = self.planner.governance.rules_before(verb.at)
@@ -140,7 +146,8 @@ class LiveVerbs:
         return sorted(self._follow(steps), key=lambda sent: sent.verb.spec.at or 0)
 
     def _follow(self, steps: list[Submission]) -> list[SentVerb]:
-        """Follow the verbs of which ``steps`` are all transactions, and return them."""
+        """Start tracking the verbs that ``steps`` belong to, and return them. ``steps`` must
+        include all transactions of those verbs."""
         verbs: dict[str, SentVerb] = {}
         for step in steps:
             assert step.verb is not None
@@ -175,7 +182,8 @@ class LiveVerbs:
             sent.on_done(sent.outcome)
 
     def _on_lane(self, sent: SentVerb, run: VerbRun) -> None:
-        """Once all lanes have ended, the first that failed decides, or else the last receipt."""
+        """Note a lane's progress. Once all have ended, the ``move`` gets the outcome of the first
+        lane that failed, or else of the lane with the latest receipt."""
         if run.has_outcome:
             sent.lanes[run.verb.parties[0]] = run
         if not sent.lanes or len(sent.lanes) < len(sent.verb.lanes):

@@ -1,7 +1,8 @@
 """Adds transactions and verbs to a running simulation, and saves the run as a scenario.
 
-Each operation is a fault or a script step at its own microsecond, so the scenario reproduces the
-run event by event.
+The dashboard and the test kit use it. A *verb* is an action such as ``pay``, which sends one or
+more transactions. Each addition is kept as a fault, script step or verb with its exact time, so the
+saved scenario reproduces the run event by event.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ PLANNED_AROUND: Final = (
     "COUPON_PAY",
     "REDEEM",
 )
-"""The steps that workloads and verbs take into account; see the methods of ``Script``."""
+"""The transaction types that influence how workloads and verbs plan their other transactions."""
 
 
 class Recording:
@@ -56,7 +57,7 @@ class Recording:
         self.steps: Final[list[Step]] = []
         self.verbs: Final[list[Verb]] = []
         self.picks: Final[dict[int, set[int]]] = {}
-        """By the index of a fault: the numbers of the messages that its function has chosen."""
+        """Fault index -> the numbers of the messages that a test's callback has selected."""
         self.sent: list[SentVerb] = []
         """The progress of each of ``verbs`` in the attached simulation."""
 
@@ -65,7 +66,9 @@ class Recording:
         self._simulation = simulation
         self._live: LiveVerbs | None = None
         self.sent = []
-        if self.verbs or any(it.verb and it.verb.spec.reference for it in simulation.plan):
+        if self.verbs or any(
+            planned.verb and planned.verb.spec.reference for planned in simulation.plan
+        ):
             self._live = LiveVerbs(simulation)
         if self._live and self.verbs:
             self.sent = self._live.follow(len(simulation.scenario.workload) - 1)
@@ -121,7 +124,7 @@ class Recording:
         )
 
     def warning(self, verb: Verb) -> str:
-        """A doubt about a verb from ``as_added``; empty if there is none."""
+        """A warning about a verb that ``as_added`` returned; empty if there is none."""
         return self._live.warning(verb) if self._live else ""
 
     def referenced(self, owner: str, reference: str) -> SentVerb | None:
@@ -148,7 +151,8 @@ class Recording:
     def senders(self) -> set[str]:
         """The parties that submit planned or added transactions."""
         submissions = chain(self._simulation.plan, *(sent.submissions for sent in self.sent))
-        return {each.party for each in submissions} | {each.from_ for each in self.steps}
+        planned = {submission.party for submission in submissions}
+        return planned | {added.from_ for added in self.steps}
 
     def attackers(self) -> frozenset[str]:
         """The parties whose clients attack."""
@@ -167,6 +171,7 @@ class Recording:
         """A scenario that repeats the run, and ends at ``end_us``."""
         base = self.base
         scenario = replace(self.whole(), duration=max(1, end_us), stop_early=False)
+        # Long and short runs skip idle time by different rules.
         may_skip_differently = is_long(scenario) != is_long(base)
         if base.plan_until is None and (base.workload or base.faults or may_skip_differently):
             # For another duration, workloads would draw other values, or not fit into it.

@@ -1,7 +1,9 @@
-"""Says what limits a run's throughput, or else what was measured.
+"""Names the setting that limits a run's throughput, or else describes what was busiest.
 
-A setting is called the limit only if a trial has shown that relieving it helps (``relief``).
-Without a trial, a ``Bottleneck`` lists the measured ``candidates``, and a ``--vary`` to test one.
+Meters on CPUs and links suggest *candidates*: settings that may be the limit, each with a *sign*,
+the measurement that points to it. A setting is called the limit only if a *trial* has shown that
+*relieving* it (doubling a capacity or halving a cost) helps. Without a trial, a ``Bottleneck``
+lists the candidates, and a ``--vary`` option with which the user can test one.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.overrides import for_shell
 
 CAPPED_PERCENT: Final = 90
-"""A network that serves this much of the offer might serve more of a higher one."""
+"""A network that serves this percentage of the offered load might serve more of a higher one."""
 
 
 def with_bottlenecks(
@@ -41,8 +43,8 @@ def with_bottlenecks(
     *,
     may_try: bool = True,
 ) -> tuple[ServedLoad, ...]:
-    """The loads of a finished run, with a bottleneck for each one that needs it. ``known`` has
-    those of the periods that the run has metered. With ``may_try``, the first load of a load test
+    """Adds a bottleneck to each load of a finished run that needs one. ``known`` maps the periods
+    that were already metered to their bottlenecks. With ``may_try``, the first load of a load test
     gets a trial."""
     bottlenecks, completed = dict(known), []
     for place, load in enumerate(loads):
@@ -63,7 +65,8 @@ def with_bottlenecks(
 
 
 def identify(measured: Utilisation) -> Bottleneck:
-    """The untested candidates of the measured period. The simulation must not be discarded yet."""
+    """A bottleneck that lists the measured candidates, without a trial. Call it before the
+    simulation is discarded."""
     return _untested(candidates_of(measured), measured.busiest())
 
 
@@ -91,8 +94,8 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
 def _find_by_repeating(
     scenario: Scenario, period: tuple[int, int], progress: OnProgress
 ) -> Bottleneck:
-    """Meters would slow every run by a quarter. So only a run that needs them is repeated with
-    them, up to the end of the period."""
+    """Repeats the run with meters up to the end of ``period``, and returns its bottleneck."""
+    # Meters would slow every run by a quarter, so the first run has none.
     simulation = build(scenario, memoise=True, baseline="unread", has_checks=False)
     try:
         measured = Utilisation(simulation, *period)
@@ -142,6 +145,7 @@ def _advice(candidates: Iterable[Candidate]) -> str:
 
 
 def _gain(relief: Relief) -> str:
+    """Words the throughput that a relief gained."""
     is_capped = 100 * relief.after_per_hour >= CAPPED_PERCENT * relief.offered_per_hour
     after = min(relief.after_per_hour, relief.offered_per_hour)
     before = f"about {per_second(relief.before_per_hour)}" if relief.before_per_hour else "nothing"

@@ -1,7 +1,10 @@
-"""Lists the settings that may limit a run's throughput, from what its meters measured.
+"""Lists the settings that may limit a run's throughput (*candidates*), from measured utilisation.
+
+For example, a CPU that is busy signing suggests the signing cost. Such a measurement is the
+candidate's *sign*. Shares and ranks are in parts per million (ppm).
 
 The order is only a guess, because one saturated resource also fills blocks and request windows. It
-decides which settings ``relief`` tries first, so a poor order can leave a limit unnamed, but can't
+decides which settings ``relief`` tests first, so a poor order can leave a limit unnamed, but can't
 name a wrong one.
 """
 
@@ -50,7 +53,7 @@ class Candidate(NamedTuple):
     sign: str = ""
     """The measurement that points to the setting, in words; empty if none stands out."""
     use: Use | None = None
-    """The CPU or link whose work the setting prices."""
+    """The CPU or link on which the setting determines the cost of ``work``."""
     work: str = ""
     client: NodeId = ""
     """The client with more open requests than the setting allows."""
@@ -81,7 +84,7 @@ def described(use: Use) -> str:
 
 
 def _of_resources(measured: Utilisation) -> Iterator[Candidate]:
-    """The price of each kind of work on each CPU and link."""
+    """Yields a candidate for the setting behind each kind of work on each CPU and link."""
     scenario = measured.simulation.scenario
     for use in measured.uses():
         main_ppm = max(use.work_ppm.values(), default=0)
@@ -142,8 +145,10 @@ def _price(scenario: Scenario, use: Use, work: str) -> str:
         shared = _CPU_COSTS[work]
     else:
         shared = "network.bandwidth" if use.resource == "link" else "network.downlink"
-    own = use.node, shared.removeprefix("network.")
-    return next((path for path, node, name in own_values(scenario) if (node, name) == own), shared)
+    override = use.node, shared.removeprefix("network.")
+    return next(
+        (path for path, node, name in own_values(scenario) if (node, name) == override), shared
+    )
 
 
 def _value(scenario: Scenario, setting: str) -> int:

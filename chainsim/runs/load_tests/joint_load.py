@@ -1,4 +1,9 @@
-"""The steady workloads of a scenario that run together, and how to lengthen them."""
+"""Treats the constant-rate workloads that run together in a scenario as one load.
+
+Load tests and capacity searches ask whether the network keeps up with this load. A slight overload
+shows only after many requests, so they try it for various durations, which ``SteadyLoad`` computes.
+``SteadyLoad.lasting`` builds the scenario for a duration.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +37,7 @@ MIN_REQUESTS: Final = 2_000
 MIN_REQUESTS_WITHIN_US: Final = 600_000_000
 """A load is not lengthened beyond this time just to reach ``MIN_REQUESTS``."""
 MIN_BLOCKS: Final = 40
+"""The long run lasts at least this many block intervals."""
 MAX_REQUESTS: Final = 50_000
 """A load is not lengthened beyond this number of requests."""
 RATES: Final = ("offered_rate", "sent_rate", "final_rate", "throughput")
@@ -50,7 +56,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     main: int
     """The index of the workload that gives these times."""
     varied_per_hour: int = 0
-    """The requests of the workload whose rate is being searched for; 0 for any other setting."""
+    """The hourly requests of the workload whose rate a search varies; 0 if it varies no rate."""
 
     @property
     def length_us(self) -> int:
@@ -80,6 +86,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def short_us(self) -> int:
         """The load duration of a quick trial run, enough for a first sign of a growing backlog."""
+        # A quarter of the resolving time, rounded up to whole seconds.
         return max(self.length_us, -(-self._resolving_us // 4_000_000) * 1_000_000)
 
     @property
@@ -96,6 +103,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def _resolving_us(self) -> int:
+        """The time that the load takes to send ``MIN_REQUESTS``, within the limit for that."""
         return min(MIN_REQUESTS * HOUR_US // self.requests_per_hour, MIN_REQUESTS_WITHIN_US)
 
     @property
@@ -115,6 +123,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         return self._capped(SETTLING * self.long_us)
 
     def _capped(self, wanted_us: int) -> int:
+        """Limits a duration to ``MAX_REQUESTS``, in whole seconds, but never shortens the load."""
         allowed_us = min(wanted_us, MAX_REQUESTS * HOUR_US // self.requests_per_hour)
         return max(self.length_us, -(-allowed_us // 1_000_000) * 1_000_000)
 

@@ -1,12 +1,13 @@
-"""Tries a steady load for longer than a run did, until the trend of its latency gives a verdict.
+"""Simulates a constant-rate load for longer than a run did, to tell whether the network keeps up.
 
-A *probe* is a further simulation without checks or results. It is offered one continuing load, and
-judges ever longer beginnings of it, so that it ends as soon as one of them falls behind. A mild
-overload can pass once by chance, so "keeps up" needs two beginnings in a row, or the whole load.
+A *probe* is such a further simulation, without checks or results. It judges the load up to a first
+point in time, then up to one twice as far, and so on, and ends as soon as one of these prefixes
+falls behind. A mild overload can pass once by chance, so "keeps up" needs two prefixes in a row, or
+the whole load.
 
 The load lasts up to about 60 s or 10,000 requests, and has only the faults that began before the
-recorded load drained. Real, live and interrupted runs get no probe, and a replay keeps the recorded
-verdict.
+recorded load's last result. Real, live and interrupted runs get no probe, and a replay keeps the
+recorded verdict.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
 
 FIRST_SPAN_US: Final = 5_000_000
-"""In a shorter load, warming up makes the rate served a third too low, and hides the bottleneck."""
+"""The shortest prefix that is judged. In a shorter one, warming up makes the served rate a third
+too low, and hides the bottleneck."""
 POLL_US: Final = 250_000
 
 OnProgress = Callable[[Progress], None] | None
@@ -42,14 +44,14 @@ OnProgress = Callable[[Progress], None] | None
 def with_probe(
     scenario: Scenario, requests: Requests, loads: Sequence[ServedLoad], progress: OnProgress
 ) -> Sequence[ServedLoad]:
-    """The ``loads`` of a finished load test. If the first was too short to tell, or fell behind for
-    no fault, a probe gives its verdict, its rate and its bottleneck."""
+    """The ``loads`` of a finished load test. If the first was too short to judge, or fell behind
+    without a fault to explain it, a probe gives its verdict, its rate and its bottleneck."""
     tested, *others = loads
     if tested.needs_us is None and tested.metered_us is None:
         return loads
     # A fault that the recorded load never met must not decide its verdict.
-    own = (row for row in requests.rows if row.workload == tested.workload)
-    drained_us = max(map(requests.ended_us, own), default=0)
+    tested_rows = (row for row in requests.rows if row.workload == tested.workload)
+    drained_us = max(map(requests.ended_us, tested_rows), default=0)
     met = [line for line in requests.history.faults if line.began and line.from_us < drained_us]
     changes_us = fault_changes_us(scenario, met)
     faults = tuple(scenario.faults[index] for index in sorted({line.index for line in met}))
@@ -65,7 +67,8 @@ def with_probe(
     span_us = max(FIRST_SPAN_US, 2 * (load.stop_us - since_us))
     probed = _probe(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
     served_per_hour = probed.served_per_hour
-    if probed.keeps_up:  # A beginning of random arrivals has more or fewer than its share.
+    # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
+    if probed.keeps_up:
         served_per_hour = tested.counted_per_hour
     elif probed.needs_us and tested.needs_us:  # One estimate doesn't overrule another.
         served_per_hour = tested.served_per_hour or served_per_hour
@@ -96,9 +99,9 @@ def rough_rate(load: SteadyLoad) -> int:
 def _probe(
     load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
 ) -> ServedLoad:
-    """The outcome of the main workload in the shortest beginning of ``load`` that has a verdict, or
-    else in all of it. The first beginning ends ``span_us`` after ``since_us``, and each further one
-    twice as long after it. A rough probe names no bottleneck."""
+    """The outcome of the main workload in the shortest prefix of ``load`` that has a verdict, or
+    else in all of it. The first prefix ends ``span_us`` after ``since_us``, and each further one
+    doubles that span. With ``is_rough``, no bottleneck is identified."""
     index, lag_us = load.main, load.workloads[load.main].last_step_us
     simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
     simulation.enable_shortcuts()

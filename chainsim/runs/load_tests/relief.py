@@ -1,8 +1,9 @@
 """Tests which setting limits an overloaded network, by relieving one setting at a time.
 
-A first probe overloads the network as it is, and its meters give the candidates. Each further probe
-repeats that load with one candidate doubled, or halved if it is a cost. Arrivals are even, so that
-chance decides little. A probe has no checks, and only the faults that began before the overload.
+A *probe* is a short simulation under overload, without checks, and with only the faults that began
+before the overload. The first probe measures CPUs and links, which suggests *candidates* for the
+limiting setting. Each further probe *relieves* one candidate: it doubles it, or halves it if it is
+a cost. Requests arrive evenly, so that chance decides little. All probes together are a *trial*.
 """
 
 from __future__ import annotations
@@ -26,14 +27,14 @@ from scenarios.syntax.overrides import parse_path
 from scenarios.values.units import HOUR_US, show_bandwidth, show_duration, show_ppm
 
 PROBE_US: Final = 20_000_000
-"""The least length of a probe's overload. Shorter ones named wrong settings more often."""
+"""The minimum length of a probe's overload. Shorter probes blame the wrong setting more often."""
 PROBE_BLOCKS: Final = 10
 """The least length of that overload in block intervals."""
 MAX_REQUESTS: Final = 10_000
 """The number of requests that all probes of a trial may offer together."""
 MAX_TRIES: Final = 3
 OVERLOAD: Final = Fraction(3, 2)
-"""The least factor by which the offer exceeds the rate that the load was served at."""
+"""The minimum factor by which a probe's offered rate exceeds the rate that the run served."""
 MIN_GAIN: Final = Fraction(11, 10)
 """The factor by which a relief must raise the rate served, for its setting to be the limit."""
 CLEAR_GAIN: Final = Fraction(5, 4)
@@ -41,6 +42,7 @@ CLEAR_GAIN: Final = Fraction(5, 4)
 
 _DURATIONS: Final = ("sign", "verify", "execute", "fsync", "interval", "timeout")
 _HALVED: Final = ("sign", "verify", "execute", "fsync", "interval", "loss")
+"""Suffixes of the settings that are relieved by halving."""
 
 OnProgress = Callable[[Progress], None] | None
 
@@ -154,6 +156,7 @@ def _probe(
         # a large block falls just inside or outside the period.
         distances_us = (abs(row.final_us - middle_us) for row in rows if row.final_us)
         weights_us = sum(max(0, third_us - distance_us) for distance_us in distances_us)
+        # The weights form a triangle whose area is third_us**2.
         served_per_hour = weights_us * HOUR_US // third_us**2
         if meters is None:
             return Probed(served_per_hour)

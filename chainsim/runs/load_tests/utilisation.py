@@ -1,4 +1,8 @@
-"""Measures how busy each CPU and link is during a period of a run, and with which work."""
+"""Measures how busy each CPU and link is during a period of a run, and with which work.
+
+It subscribes to the trace and adds up busy time. The search for a bottleneck reads the result as
+one ``Use`` for each resource. Shares are in parts per million (ppm).
+"""
 
 from __future__ import annotations
 
@@ -183,6 +187,7 @@ class Utilisation:
         return end_ns
 
     def _on_proposal(self, node: NodeId, proposal: Proposal, *, is_measured: bool) -> None:
+        """Notes the proposer, and whether its block had room for requests that it left waiting."""
         batch = proposal.batch
         if batch is None or not batch.requests or batch.digest in self._proposed:
             return

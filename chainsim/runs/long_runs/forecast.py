@@ -1,4 +1,10 @@
-"""Estimates how long a run will take, and why, from what it has done in the last seconds."""
+"""Estimates how much real time a running simulation still needs, and says why if it is long.
+
+Every few seconds (a *window*), it extrapolates from the work done in that window. The cost depends
+much on *idle time*, in which validators only exchange status messages or empty blocks. The
+simulator normally runs a short *sample* of it and skips the rest, but some settings and *unsteady*
+faults prevent that. A *baseline* is a second run without faults, which adds to the time.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +55,7 @@ class Forecast:
         self._world: Final = simulation.world
         self._open: Final = simulation.suite.cluster.requests
         self._planned: Final = sum(
-            it.at_us <= simulation.scenario.duration for it in simulation.plan
+            step.at_us <= simulation.scenario.duration for step in simulation.plan
         )
         self._sample: Final = len(self._world.validators) + self._world.settings.checkpoint_interval
         """An upper bound on the blocks in a sample of empty blocks."""
@@ -60,8 +66,8 @@ class Forecast:
         """The real time at which the run left the part that it shares with its baseline."""
 
     def warning(self, baseline: BaselineProgress | None = None) -> str:
-        """The remaining time and its cause, if a window has ended and the run is long. The time
-        includes that of any ``baseline``."""
+        """A warning with the remaining time and its cause; empty unless a window has just ended and
+        the run is long. The time includes that of any ``baseline``."""
         if baseline is not None and baseline.turn == "last":  # the observed run has ended
             return ""
         if baseline is not None and self._world.now_us < baseline.from_us:
@@ -84,6 +90,7 @@ class Forecast:
             left_ns += self._baseline_ns(baseline.from_us, left_ns, left if has_load else 0)
         if left_ns < WINDOW_NS or now.wall_ns - self._start_ns + left_ns <= LONG_NS:
             return ""
+        # Round to whole minutes, or to 5 s if less than two minutes are left.
         step_ns = LONG_NS if left_ns >= 2 * LONG_NS else LONG_NS // 12
         time = long_duration(round(left_ns / step_ns) * step_ns // 1000)
         subject = "the run needs" if baseline is None else "the runs with and without faults need"
@@ -202,7 +209,7 @@ class Forecast:
         if world.settings.is_unreliable and not world.settings.may_estimate(world.now_us):
             return "On an unreliable network, only runs of over an hour skip idle time."
         if world.faults.active:
-            # Even a steady fault may keep messages in flight, or go on drawing.
+            # Even a fault that allows skipping may keep messages in flight, or draw random numbers.
             return f"Most of its idle time is not skipped {_during(world.faults.active)}"
         return "Most of its idle time is not skipped."
 

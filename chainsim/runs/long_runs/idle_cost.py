@@ -1,7 +1,9 @@
-"""Warns before a run if its idle time alone makes it long, which its scenario doesn't show.
+"""Warns before a run if simulating its idle time alone will take long.
 
-The estimate is a lower bound from the scenario's settings. Once the run is under way, ``forecast``
-measures its real speed.
+Even without transactions, validators exchange heartbeats or empty blocks. The simulator normally
+skips those, but can't under some settings, and a scenario with little load may then take hours. The
+estimate here is a lower bound from the settings. Once the run is under way, ``forecast`` measures
+its real speed.
 """
 
 from __future__ import annotations
@@ -30,13 +32,13 @@ LONG_US: Final = 60_000_000
 
 # CPU times on the machine of docs/internals/performance.md.
 BLOCK_US: Final = 200
-"""For each validator, an empty block that is decided without its votes."""
+"""The cost per validator of an empty block whose votes are not simulated."""
 ROUND_US: Final = 500
-"""For each validator, an empty block whose votes are simulated; ``PAIR_US`` is added."""
+"""The cost per validator of an empty block whose votes are simulated, without ``PAIR_US``."""
 PAIR_US: Final = 20
-"""For each pair of validators, the votes that one sends to the other for a block."""
+"""The cost of the votes that one validator sends to one other for a block."""
 HEARTBEAT_US: Final = 120
-"""For each validator, a round of STATUS messages or heartbeats."""
+"""The cost per validator of a round of STATUS messages or heartbeats."""
 
 HEARTBEATS_PER_TIMEOUT: Final = 3
 """An elected leader is assumed to send at least this many heartbeats in a time-out."""
@@ -89,6 +91,7 @@ def _warning(subject: str, work: Repetition, length_us: int) -> str:
         return ""
     minutes = count * work.cpu_us // LONG_US
     time = long_duration(minutes * LONG_US) if minutes >= 5 else f"{minutes} min"
+    # The count is rounded to three significant digits.
     return (
         f"{subject} may take {time} or more, because it simulates about "
         f"{round(count, 3 - len(str(count))):,} {work.name}, one every {seconds(work.period_us)}; "
@@ -137,7 +140,7 @@ def _end_us(scenario: Scenario) -> int:
             stop_us = workload.periods(context.hours, context.real_weeks)[-1][1]
             last_us = max(workload.start, stop_us - HOUR_US // workload.rate)
         else:
-            last_us = max((it.at_us for it in workload.submissions(context)), default=0)
+            last_us = max((step.at_us for step in workload.submissions(context)), default=0)
         end_us = max(end_us, last_us)
     for fault in scenario.faults:
         for window in () if fault.when else windows(fault, scenario.duration):
@@ -159,7 +162,7 @@ def _halted_us(scenario: Scenario, end_us: int) -> int:
     if len(stopped) <= tolerated and not may_lack_leader:
         return 0
     spans = (window for fault in outages for window in windows(fault, end_us))
-    total_us = sum(min(it.until_us or end_us, end_us) - it.from_us for it in spans)
+    total_us = sum(min(span.until_us or end_us, end_us) - span.from_us for span in spans)
     return min(total_us, end_us)
 
 
@@ -169,6 +172,7 @@ def _targets(scenario: Scenario, fault: Fault) -> list[str]:
     if not isinstance(fault, NodeFault) or not fault.selectors():
         return everybody
     if fault.selectors() in (("primary",), ("random:1",)):
+        # A placeholder for one validator that is not known yet.
         return [f"one at {fault.at}"]
-    found = (selected(scenario, selector) for selector in fault.selectors())
-    return [node for nodes in found for node in (everybody if nodes is None else nodes)]
+    selections = (selected(scenario, selector) for selector in fault.selectors())
+    return [node for nodes in selections for node in (everybody if nodes is None else nodes)]

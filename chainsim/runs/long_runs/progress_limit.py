@@ -1,4 +1,8 @@
-"""Ends a run of a sweep that goes on without progress, so that it can't take the whole sweep."""
+"""Ends a run that keeps sending messages without making any request final.
+
+A *sweep* makes many runs with random faults within a time limit. One stalled run of a user's
+external protocol could use up all of that time, so it is interrupted instead.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +28,8 @@ class NoProgress(Interrupted):
 def impatient(
     simulation: Simulation, progress: Callable[[Progress], None]
 ) -> Callable[[Progress], None]:
-    """Extend a run's progress callback, so that it raises ``NoProgress`` in due time.
-    This concerns only an author's protocol, whose events may become arbitrarily slow."""
+    """Wrap a run's progress callback, so that it raises ``NoProgress`` at the message limit. This
+    applies only to a user's external protocol, whose events may become arbitrarily slow."""
     if simulation.session is None:
         return progress
     cluster, finals = simulation.suite.cluster, 0

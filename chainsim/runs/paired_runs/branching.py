@@ -1,9 +1,10 @@
-"""Lets a run and its baseline share the time before the first fault.
+"""Lets a run and its *baseline* (the same run without faults) share the time before the first
+fault.
 
-That time is simulated without faults (``Simulation.run_before``). Then the process forks: one copy
-gets the faults (``Simulation.adopt``), and the other ends as the baseline, which it passes on in a
-``BaselineFile``. A run that gets its faults on the way equals one that had them from the start
-(``simulation.skipping``). ``paired_run`` branches once, and a stress test once for each outage.
+That time is simulated once, without faults (``Simulation.run_before``). Then the process forks: one
+copy gets the faults (``Simulation.adopt``), and the other ends as the baseline, which it passes on
+in a ``BaselineFile``. A run that gets its faults on the way equals one that had them from the
+start. ``paired_run`` branches once, and a stress test once for each outage.
 
 If a fault changes how the run is built, as a Byzantine validator does, nothing is shared, and the
 baseline starts at time 0.
@@ -66,8 +67,8 @@ def _matters_from_the_start(fault: Fault) -> bool:
 
 
 def has_usual_deadlines(scenario: Scenario) -> bool:
-    """Whether a run's checks have the deadlines of its baseline. Later ones may lengthen the extra
-    time after a run, so a branched baseline is then exact only if it needs no extra time."""
+    """Whether a run's checks have the same deadlines as its baseline's. Longer deadlines may keep a
+    run going after its end, so a forked baseline is then exact only if it ends in time."""
     return scenario.expect.within is None and not total_clock_error_us(scenario)
 
 
@@ -120,5 +121,5 @@ class BaselineFile:
         return baseline
 
     def close(self) -> None:
-        for each in (self._file, self.written, self._announcer):
-            each.close()
+        for handle in (self._file, self.written, self._announcer):
+            handle.close()

@@ -1,7 +1,8 @@
 """Runs functions in forked copies of this process, each of which starts from its present state.
 
-Copying a market in Python would take as long as running it; the operating system copies only the
-pages that a child writes. A child only computes, so it needs no lock that another thread may hold.
+This lets several runs continue from one half-finished simulation. Copying that in Python would take
+as long as running it; the operating system copies only the pages that a child writes. A child only
+computes, so it needs no lock that another thread may hold.
 """
 
 from __future__ import annotations
@@ -42,12 +43,13 @@ class Children:
         """The signal that ends each child, by its process id."""
 
     def fork(self, task: Callable[[], object], *, is_parent: bool = False) -> int:
-        """Run ``task`` in a child, and return its id. A child that ``is_parent`` may use this
-        object too, and ends its children before itself."""
+        """Run ``task`` in a child, and return its process id. Set ``is_parent`` if the child will
+        fork too; it then gets the chance to end its own children before it exits."""
         parent = os.getpid()
         # No handler may run while the list of children is out of date.
         with signals_postponed(), warnings.catch_warnings():
-            warnings.simplefilter("ignore", DeprecationWarning)  # about threads; see above
+            # Python warns about forking with threads; the module's docstring says why it is safe.
+            warnings.simplefilter("ignore", DeprecationWarning)
             if not (pid := os.fork()):
                 try:
                     self._become_child(parent)
@@ -122,9 +124,10 @@ class Forks(Generic[T]):
             reader.close()
 
     def start(self, task: Callable[[], R], on_result: Callable[[R], None]) -> None:
-        """Run ``task`` in a child, and wait for room. ``on_result`` runs in this process.
+        """Run ``task`` in a child, and wait until a job slot is free again. ``on_result`` runs in
+        this process.
 
-        If the system can't fork, the task runs here, and so its changes stay.
+        If the system can't fork, the task runs here, and so its side effects stay.
         """
         if not system.can_fork():
             on_result(task())
@@ -153,7 +156,8 @@ class Forks(Generic[T]):
         reader.close()
 
     def wait_for_room(self) -> None:
-        """Collect results until a job is free, in which this process prepares the next task."""
+        """Collect results until a job slot is free; this process uses it to prepare the next
+        task."""
         while len(self._receivers) >= self.jobs:
             self._collect()
 

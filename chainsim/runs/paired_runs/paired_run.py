@@ -1,4 +1,4 @@
-"""Runs a scenario in this process, and its baseline in a fork.
+"""Runs a scenario in this process, and its *baseline* (the same run without faults) in a fork.
 
     time 0 ──────> first fault ──> the rest of the run ──> comparison
                        └─────────> the rest of the baseline ───┘
@@ -65,7 +65,7 @@ def run_paired(
     """
     if simulation.scenario.expect.beside is None:
         return simulation.run(progress)
-    # A collection would copy every page that the fork shares.
+    # A garbage collection would write to, and so copy, every page that the fork shares.
     with gc_disabled(), ExitStack() as resources:
         return _Pair(simulation, progress, cores, resources).run()
 
@@ -101,6 +101,7 @@ class _Pair:
         may_fork = cores > 0 and command_of(simulation.scenario.consensus.protocol) is None
         self._from_us = _branch_us(simulation) if may_fork else 0
         self._turn: BaselineTurn = "parallel" if may_fork and cores > 1 else "later"
+        """When the baseline runs: beside the run, after it ("later"), or alone by now ("last")."""
         self._counters: Final = resources.enter_context(mmap(-1, _COUNTERS.size))
 
     def run(self) -> RunResult:

@@ -1,6 +1,8 @@
-"""Stops a Python protocol that names its decisions by anything but ``Batch.digest``.
+"""Stops a user's Python protocol that names its decisions by anything but ``Batch.digest``.
 
-The checks would take such a name, a block hash for example, for that of another batch.
+The checks compare the digests in votes and certificates with that of the executed batch. If the
+protocol puts its own block hash there, they would report a safety violation. This guard raises a
+clear error about the interface instead.
 """
 
 from __future__ import annotations
@@ -26,8 +28,8 @@ class ForeignDigest(Refused):
 
 
 class DigestGuard:
-    """Examines the blocks up to the first with a request. A protocol that names that one rightly
-    knows the interface, so any later mismatch is a matter for the checks."""
+    """Examines the blocks up to the first that has a request. A protocol that names that block
+    correctly follows the interface, so any later mismatch is left to the checks."""
 
     def __init__(self, context: CheckContext) -> None:
         self._context: Final = context
@@ -53,26 +55,26 @@ class DigestGuard:
         if self._is_done or record.block is None or record.node not in self._context.honest:
             return
         self._is_done = bool(record.block.batch.requests)
-        right, certificate = record.batch_digest, record.block.certificate
+        expected, certificate = record.batch_digest, record.block.certificate
         named = {
-            '"committed" milestone': self._committed.get((record.node, record.sequence), right)
+            '"committed" milestone': self._committed.get((record.node, record.sequence), expected)
         }
         if self._context.protocol.shows_votes:
             named["certificate"] = certificate.digest
             named |= {f"vote from {vote.sender}": vote.digest for vote in certificate.votes}
         for part, digest in named.items():
-            if digest != right and self._is_foreign(digest):
+            if digest != expected and self._is_foreign(digest):
                 raise ForeignDigest(
                     f"the protocol misuses the interface: {record.node} delivered batch "
-                    f"{right.hex()[:8]} at height {record.sequence}, but its {part} names "
+                    f"{expected.hex()[:8]} at height {record.sequence}, but its {part} names "
                     f"{digest.hex()[:8] or 'nothing'}, which is no batch's digest. Votes, "
                     "certificates and milestones must name Batch.digest; put a block hash of your "
                     "own into another field"
                 )
 
     def _is_foreign(self, digest: Digest) -> bool:
-        """Whether honest code made the digest up. To accept that of another batch, or an
-        attacker's invention, is a real violation."""
+        """Whether an honest node made the digest up. Deciding another batch's digest, or one that
+        an attacker invented, is a real violation instead."""
         first_sender = None
         for sent in self._sent:
             for part in _parts(sent.message):

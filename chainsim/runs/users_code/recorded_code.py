@@ -1,4 +1,8 @@
-"""Compares a user's classes with the fingerprints that a run has recorded."""
+"""Tells whether a user's protocol, behaviour or check has been edited since a run was recorded.
+
+A run stores a *fingerprint* (hash) of each such class. A replay compares them, because changed code
+would explain a different outcome.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Finds the line of a user's protocol, behaviour or check at which an exception arose."""
+"""Finds the line of a user's protocol, behaviour or check at which an exception arose.
+
+The error message can then point into the user's code, instead of into chainsim. ``UsersCode`` maps
+the name of each such class (``module:Class``) to its kind, such as "check".
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, users_code
 
 _KEPT: Final = "_chainsim_origin"
+"""The attribute in which an exception carries its ``Origin`` out of a worker process."""
 
 
 class Origin(NamedTuple):
@@ -53,7 +58,7 @@ def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origi
 
 @contextmanager
 def keeping_origin(scenario: Scenario) -> Iterator[None]:
-    """Prepare an exception to leave a worker. It loses its traceback, so it gets its origin."""
+    """Attach its ``Origin`` to any exception, whose traceback is lost when it leaves a worker."""
     try:
         yield
     except Exception as error:

@@ -1,7 +1,7 @@
-"""Tells the author of a subclass of PBFT's replica which rules the checks no longer apply.
+"""Tells the author of a subclass of PBFT's replica which rules the checks don't apply to it.
 
-A subclass may change PBFT's rules on purpose, so it doesn't inherit ``Declaration.specified``. The
-modules ``profiles`` of the checks select the rules that depend on that field.
+A subclass may change PBFT's rules on purpose. So it doesn't inherit ``Declaration.specified``, the
+flag by which a protocol promises to follow them, and the checks that rely on the flag are off.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Stops and restarts processes for crashes, power cuts, full disks and key rotations."""
+"""Stops and restarts processes for crashes, power cuts, full disks and key rotations.
+
+The fault scheduler calls it when a fault begins or ends, and hosts call it at each disk write. A
+``Window`` is one activation of a fault, and ``window.touched`` is its tally of effects. A host with
+a *standby* has a second, spare site in another city, to which it can move.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +27,7 @@ _SURVIVAL: Final[dict[str, Survival]] = {
     "rejoins": "unnoticed",
     "restart": "written",
 }
+"""The mode of a crash -> how much of the host's disk survives it."""
 ENDS_PROCESSES: Final = (Down, FullDisk, NewKey, PowerCut, RecoverNext)
 """The basic actions that may kill a process."""
 
@@ -32,7 +38,7 @@ class ProcessFaults:
     def __init__(
         self, world: Cluster, active: list[Window], on_stop: Callable[[int], None]
     ) -> None:
-        """``on_stop`` is called with the time when a write lets a fault stop a process."""
+        """``on_stop`` is called with the current time when a disk write sets off a crash."""
         self._on_stop: Final = on_stop
         self._world: Final = world
         self._active: Final = active
@@ -67,12 +73,12 @@ class ProcessFaults:
     def _has_lost_disk(self, host: SimHost, city: str) -> bool:
         """Whether an active fault has destroyed the disk of a host's site in ``city``."""
         return any(
-            window.hits_site(host, city) and any(it.mode == "amnesia" for it in window.of(Down))
+            window.hits_site(host, city) and any(down.mode == "amnesia" for down in window.of(Down))
             for window in self._active
         )
 
     def _lose_spare_disks(self, window: Window) -> None:
-        """Erase the data of the hosts that now have lost the disks of both their sites."""
+        """Erase the data of each host that has lost the disks at both of its sites."""
         for host in self._world.hosts[1:]:
             is_hit = host.standby is not None and window.hits_site(host, host.spare_city)
             if is_hit and not host.up and self._has_lost_disk(host, host.city):
@@ -86,9 +92,10 @@ class ProcessFaults:
             window.stops(host)
             host.kill(now_us, survival)
         elif mode == "restart":
-            for each in self._active:
-                if each.holds_down(host):
-                    each.held_down.discard(host.instance)
+            # The node is down already, so an explicit restart overrides the faults that keep it so.
+            for other in self._active:
+                if other.holds_down(host):
+                    other.held_down.discard(host.instance)
             host.boot(now_us)
             if host.node is not None:
                 window.touched.add(STARTED)
@@ -109,8 +116,8 @@ class ProcessFaults:
             host.boot(now_us)
 
     def _recover_next(self, now_us: int, window: Window) -> str:
-        """Proactively recover the next member if a quorum stays up (rule 26). Returns the reason
-        for skipping it, or an empty string."""
+        """Restart the next validator with a new key (proactive recovery, PBFT rule 26), if a quorum
+        stays up meanwhile. Returns the reason for skipping it, or an empty string."""
         world = self._world
         committee = world.committee()
         members = [h for h in world.validators if committee is not None and h.id in committee]
@@ -124,7 +131,7 @@ class ProcessFaults:
         members.sort(key=lambda host: host.id)
         first = self._recovered % len(members)
         turns = members[first:] + members[:first]
-        host = next((each for each in turns if each.up and each.keys is not None), None)
+        host = next((member for member in turns if member.up and member.keys is not None), None)
         if host is None:
             return "put off: nobody was up"
         assert host.keys is not None

@@ -1,6 +1,12 @@
-"""Schedules the start and end of faults.
+"""Starts and ends a scenario's faults, at their times or at the events that trigger them.
 
-``triggers`` matches the events that faults wait for; ``interpreter`` and ``processes`` apply them.
+Each fault is kept as a ``Planned``, and each of its activations is a ``Window``. A fault consists
+of *primitives* (basic actions, such as cutting a link), and names its targets with *selectors* such
+as ``primary``. A ``stage`` fault is one step of a scripted schedule, and begins the next when it
+ends.
+
+``triggers`` matches the events that faults wait for; ``interpreter`` and ``processes`` apply the
+faults. The simulator also asks here whether faults allow it to skip idle time.
 """
 
 from __future__ import annotations
@@ -45,8 +51,8 @@ _INDEX_SHIFT: Final = 20
 come before beginnings."""
 
 NEAR_INTERVALS: Final = 600
-"""After its duration, a run waits for faults that end within this many status intervals, or within
-as much time again."""
+"""After the scenario's duration, a run still waits for a fault that ends within this many intervals
+between status messages, or within the duration once more if that is longer."""
 DISTANT_INTERVALS: Final = 10_000
 """Faults that end up to this many status intervals later are awaited only if the service needs it.
 Any later end is treated as never."""
@@ -89,7 +95,8 @@ class FaultScheduler:
         self.watcher: Watcher | None = None
         """A callback that may add faults; while it is set, no idle time is skipped."""
         self.choosers: Mapping[int, Chooser] = {}
-        """By the index of a fault: the function of a test that stands in for its ``picks``."""
+        """Fault index -> a test's function that selects messages in place of the fault's
+        ``picks``."""
         self.changes = 0
         """The number of times that a fault has begun or ended so far."""
         self.before_change: Callable[[int], None] | None = None
@@ -138,12 +145,16 @@ class FaultScheduler:
             self._begin(now_us, planned)
 
     def _plan(self, fault: Fault) -> Planned:
-        # The name seeds the fault's random numbers, which a selector must share with its nodes.
+        # The name seeds the fault's random numbers. Selectors are expanded first, so that naming a
+        # city gives the same run as listing its nodes.
         actions = map(Selection(self._world, "").spelled_out, fault.primitives())
-        fingerprint = sha256(encode([(type(it).__name__, it) for it in actions])).digest()
+        fingerprint = sha256(
+            encode([(type(action).__name__, action) for action in actions])
+        ).digest()
         duplicate = self._duplicates.get(fingerprint, 0)
         self._duplicates[fingerprint] = duplicate + 1
         planned = Planned(len(self._planned), fault, f"fault/{fingerprint.hex()}/{duplicate}")
+        # Resolve the selectors now, only to raise early for an unknown node.
         fixed = [name for name in fault.selectors() if name != "primary"]
         Selection(self._world, planned.name).hosts(fixed)
         self._planned.append(planned)
@@ -169,7 +180,7 @@ class FaultScheduler:
     def hostile(self, until_us: int) -> frozenset[NodeId] | None:
         """Predict the validators that single faults make Byzantine by ``until_us``; None if the
         targets depend on the run. Clock faults are judged together, by ``clocks_apart``."""
-        found: dict[NodeId, None] = {}
+        byzantine: dict[NodeId, None] = {}
         for planned in self._planned:
             if not planned.fault.makes_hostile() or is_foreseen(planned.fault):
                 continue
@@ -182,8 +193,8 @@ class FaultScheduler:
             for window in range(1, _max_windows(planned.fault, until_us) + 1):
                 selection = Selection(self._world, f"{planned.name}/{window}", planned.fault)
                 hosts = selection.hosts(planned.fault.selectors())
-                found.update((host.id, None) for host in hosts if host.kind == "validator")
-        return frozenset(found)
+                byzantine.update((host.id, None) for host in hosts if host.kind == "validator")
+        return frozenset(byzantine)
 
     def expect_no_more(self) -> None:
         """Declare the faults complete, so that nodes that can't crash skip their crash checks."""
@@ -202,8 +213,8 @@ class FaultScheduler:
                 host.promised.may_crash = host in targets or host.standby is not None
 
     def on_joined(self, now_us: int, host: SimHost) -> None:
-        """Let a host that has just joined meet the active faults."""
-        self._announce(now_us)  # the current period is no sample of idle time
+        """Apply the active faults to a host that has just joined the network."""
+        self._announce(now_us)  # A period with a change can't serve as a sample of idle time.
         for window in self.active:
             window.include(host)
             if any(window.of(Miscalculate)) and host in window.hosts and host.kind == "validator":
@@ -216,35 +227,43 @@ class FaultScheduler:
         return any(window.disguises_host(host) for window in self.active)
 
     def deeds(self) -> dict[int, tuple[Deeds, ...]]:
-        """For each fault that has begun, what its validators have done in its latest period."""
-        return {it.index: it.latest.deeds() for it in self._planned if it.latest is not None}
+        """Fault index -> the acts of its Byzantine validators in its latest activation, if any."""
+        return {
+            planned.index: planned.latest.deeds()
+            for planned in self._planned
+            if planned.latest is not None
+        }
 
     def first_late_arrival_us(self, index: int) -> int | None:
         """When the first message arrives that a fault has delayed or replayed, if there is one."""
         windows = (window for window in self._windows if window.planned.index == index)
-        return min(filter(None, (it.touched.late_arrival_us for it in windows)), default=None)
+        return min(
+            filter(None, (window.touched.late_arrival_us for window in windows)), default=None
+        )
 
     def is_pending(self) -> bool:
-        """Whether the run must wait for a fault to begin or end, or for a node to move."""
+        """Whether the run must wait for a fault to begin or end, or for a switch to a standby
+        site."""
         now_us = self._world.now_us
         # After the scenario's end, a move is awaited for as long as the end of a fault would be.
         near_us = self._near_us(self._closed_us) if self._world.closed else None
         return bool(self.ahead) or self.standbys.is_waiting(now_us, near_us)
 
     def _near_us(self, closed_us: int) -> int:
+        """How long after the scenario's end, at ``closed_us``, a fault's end is still awaited."""
         return max(closed_us, NEAR_INTERVALS * self._world.settings.status_interval_us)
 
     def _review_standbys(self, now_us: int) -> None:
         self.standbys.review(now_us)
 
     def is_steady(self) -> bool:
-        """Whether the faults allow skipping idle time. More of them do once a run is long, provided
-        that ``irregularities`` stays the same for a whole period."""
+        """Whether the faults allow skipping idle time. A long run may also skip under random and
+        Byzantine faults, provided that ``irregularities`` stays the same for a whole period."""
         if self.watcher is not None or not all(window.is_steady for window in self.active):
             return False
         if self._world.settings.may_estimate(self._world.now_us):
             return True
-        return not any(it.disguises or it.is_random for it in self.active) and not any(
+        return not any(window.disguises or window.is_random for window in self.active) and not any(
             planned.is_waiting for planned in self._triggers.on_idle_events()
         )
 
@@ -254,7 +273,9 @@ class FaultScheduler:
             return False
         if any(host.paused for host in self._world.hosts[1:]):  # it collects its messages
             return False
-        return all(each.is_steady and not (each.rules or each.disguises) for each in self.active)
+        return all(
+            window.is_steady and not (window.rules or window.disguises) for window in self.active
+        )
 
     def is_dormant(self) -> bool:
         """Whether no fault is active, and none waits for a trigger."""
@@ -319,7 +340,7 @@ class FaultScheduler:
         planned.latest = window
         self._windows.append(window)
         self.active.append(window)
-        self.active.sort(key=lambda each: each.order)
+        self.active.sort(key=lambda other: other.order)
         end_us = self._end_us(now_us, fault)
         if end_us is not None:
             self._schedule_end(window, end_us)
@@ -358,7 +379,8 @@ class FaultScheduler:
         return True
 
     def changes_targets(self, index: int, ended: Fault) -> bool:
-        """Whether fault ``index``, if it is ``ended`` early, means a client instead of a node."""
+        """Whether ending fault ``index`` early, as ``ended``, would turn one of its target names
+        from a node into that party's client."""
         window = self._planned[index].latest
         return window is not None and window.selection.differs_in(ended)
 
@@ -402,7 +424,8 @@ class FaultScheduler:
             self._outsiders.stop(window)
         self.standbys.review(now_us)
         self._emit(now_us, window)
-        window.links = window.links and window.links[:1]  # only emptiness matters now
+        # Free the list; from here on, it only matters whether the fault affected any link.
+        window.links = window.links and window.links[:1]
         if any(window.of(Gate)):
             self._stage = None
         for planned in () if self._world.closed else window.planned.successors:
@@ -459,7 +482,7 @@ class FaultScheduler:
                 self._stage.happened(now_us, cue or event, host)
         for planned in self._triggers.fired(now_us, event, host, view, sequence, message):
             if planned.fault.ENDS_THEN:
-                for window in [each for each in self.active if each.planned is planned]:
+                for window in [active for active in self.active if active.planned is planned]:
                     self._end(now_us, window)
             elif not self._world.closed:
                 self._trigger(now_us, planned, event)
@@ -472,6 +495,7 @@ class FaultScheduler:
 
 
 def _max_windows(fault: Fault, until_us: int) -> int:
+    """The maximum number of times that a fault can begin by ``until_us``."""
     if fault.every is None:
         return 1
     assert fault.at is not None, "every goes with at"

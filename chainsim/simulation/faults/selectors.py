@@ -1,4 +1,9 @@
-"""Resolves ``primary``, ``random:f`` or ``role:exchange`` when a fault begins."""
+"""Resolves the *selectors* by which a fault names its targets to simulated hosts.
+
+A selector is a node's name, or an expression such as ``primary``, ``city:NAME``, ``role:exchange``
+or ``random:f`` (as many random validators as the protocol tolerates). A scenario can ``admit`` a
+party as a validator during the run, so a selector may name a node that doesn't exist yet.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +23,11 @@ from scenarios.values.client_ids import client_id
 
 
 def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
-    """The names that mean a party's client, in a fault that is over before the party's planned
-    ``admit``.
+    """Party name -> its client, for each party whose planned ``admit`` comes after the fault's end.
 
     In any other fault such a name means the new node, and a fault that began earlier hits that node
-    when it starts. A typed ``admit`` leaves the faults that are already active on the client.
+    when it starts. An ``admit`` that a user types during the run leaves active faults on the
+    client.
     """
     return {
         party: client_id(party, (party,))
@@ -48,8 +53,8 @@ class Selection:
 
         Raises ``SimulationError`` for an unknown name.
         """
-        found = {host.instance: host for name in selectors for host in self.one(name)}
-        return tuple(found[instance] for instance in sorted(found))
+        by_instance = {host.instance: host for name in selectors for host in self.one(name)}
+        return tuple(by_instance[instance] for instance in sorted(by_instance))
 
     def one(self, selector: str) -> tuple[SimHost, ...]:
         """The hosts that one selector matches. Raises like ``hosts``."""
@@ -62,7 +67,7 @@ class Selection:
         return self._world.latecomers.get(self._clients.get(selector, selector))
 
     def awaited(self, selectors: Iterable[str]) -> list[NodeId]:
-        """The validators that the selectors name, and that a planned verb has yet to start."""
+        """The validators that the selectors name, and whose planned ``admit`` is still to come."""
         names = (name for name in selectors if name in self._world.admissions)
         return [name for name in names if name not in self._clients and not self.one(name)]
 
@@ -72,8 +77,8 @@ class Selection:
         return not changed.isdisjoint(self._known)
 
     def include(self, host: SimHost, *, by_place: bool) -> list[str]:
-        """Add a host that has just joined to the selectors that awaited it by name, and return the
-        changed ones. With ``by_place``, so do the selectors of its city and of all nodes."""
+        """Add a host that has just joined to the selectors that name it, and return those
+        selectors. With ``by_place``, also add it to the selectors of its city and of all nodes."""
         changed = []
         for selector, hosts in self._known.items():
             is_named = self.newcomer(selector) == host.id
@@ -90,9 +95,12 @@ class Selection:
         return tuple(host for host in self._world.hosts[1:] if host.spare_city == city)
 
     def spelled_out(self, value: object) -> object:
-        """A fault's action, or a field of one, with the ids of the nodes of each city and role."""
+        """Copy a fault's action, or a field of one, with city and role selectors replaced by node
+        ids."""
         if isinstance(value, Primitive):
-            return replace(value, **{k: self.spelled_out(it) for k, it in asdict(value).items()})
+            return replace(
+                value, **{k: self.spelled_out(field) for k, field in asdict(value).items()}
+            )
         if not isinstance(value, tuple):
             return value
         items: list[object] = []

@@ -1,4 +1,8 @@
-"""Runs a ``stage`` fault: waits for its trigger event (cue), counts steps, and closes links."""
+"""Runs a ``stage`` fault, which is one step of a scripted schedule of network cuts.
+
+A stage closes the links of some validators, and may wait for a *cue*: an election or a decision. It
+can then allow the validators a number of *steps* (disk writes) each, before it cuts them off too.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +57,7 @@ class ActiveStage:
         self._gate: Final = gate
         self._cues_left = gate.count
         self._steps_left: dict[int, int] = {}
-        """By host index: the disk writes that a validator may still make before it is cut off."""
+        """Host index -> the disk writes that the validator may still make before it is cut off."""
         validators = world.validators
         window.links, window.touched.why = [], gate.IDLE
         if gate.direction != "in":
@@ -80,11 +84,12 @@ class ActiveStage:
                 self._on_cue(self._window, now_us + self._gate.linger_us)
 
     def _limit_steps(self) -> None:
+        """Start counting disk writes for the validators that the stage doesn't spare."""
         world, steps = self._world, self._gate.steps
         if steps is None:
             return
         spared = Selection(world, self._window.planned.name).hosts(self._gate.spared)
-        limited = [it for it in world.validators if it not in spared]
+        limited = [validator for validator in world.validators if validator not in spared]
         if steps:
             self._steps_left = {host.instance: steps for host in limited}
         else:

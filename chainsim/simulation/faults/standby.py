@@ -1,14 +1,15 @@
-"""Moves a node to its other site once faults have kept it down or cut off for long enough.
+"""Moves a node to its standby site once faults have kept it down or cut off for long enough.
 
     running ── down or cut off ──> waiting ── ``after`` has passed, other site works ──> moved
        ^                              │
        └───────── repaired ───────────┘
 
 A move is a crash and a boot from the same disk in another city. So the new site has all that was
-durable, and the two never run at once. Each fault stays with the site that it hit (``Window``).
+durable, and the two never run at once. The site that is not in use is the *spare*. Each active
+fault (``Window``) stays with the site that it hit.
 
 In a ``partition``, a standby whose city isn't named joins the unlisted validators, or else the
-largest group. The failure of a distant entry node causes no site switch.
+largest group. A client doesn't move because a node elsewhere, through which it sends, has failed.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class Standbys:
         self.hosts: Final[list[SimHost]] = []
         """The hosts that have a standby site."""
         self.availability: Availability
-        """Follows the run for these hosts alone. It is set before the run if there are any."""
+        """Tracks whether these hosts can use the service. Set before the run, if there are any."""
         self._due_us: Final[dict[SimHost, int]] = {}
         """For each host that is down or cut off, the time from which it may move."""
 
@@ -149,12 +150,12 @@ class Standbys:
         return False
 
     def _reaches_quorum(self, host: SimHost) -> bool:
-        """Whether links join a host to a quorum. Whether that runs is no matter of this site."""
+        """Whether a host has working links to a quorum of validators, be they up or down."""
         world = self._world
         committee = world.committee()
         members = world.validators[: world.seats]
         if committee is not None:
-            members = [each for each in world.validators if each.id in committee]
+            members = [validator for validator in world.validators if validator.id in committee]
         linked = sum(_are_linked(host, member) for member in members)
         return linked >= quorum_size(len(members), world.fault_bound)
 

@@ -1,4 +1,8 @@
-"""Matches the events of a run against the triggers (``when``) of its faults."""
+"""Matches the events of a run against the triggers (``when``) of its faults.
+
+A trigger such as "the third time that the primary sends a COMMIT" names an event, filters and a
+count. The fault scheduler passes each event here, and starts or ends the faults that fire.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ class Triggers:
 
     def is_waiting(self) -> bool:
         """Whether any trigger has not fired yet."""
-        return any(planned.is_waiting for each in self.awaited.values() for planned in each)
+        return any(planned.is_waiting for faults in self.awaited.values() for planned in faults)
 
     def on_idle_events(self) -> list[Planned]:
         """The faults that count messages or timers, which occur in idle time too."""
@@ -72,6 +76,7 @@ class Triggers:
         if when.view is not None and view != when.view:
             return False
         if when.sequence is not None and sequence != when.sequence:
+            # A trigger on a height also fires at any greater height.
             below = sequence is None or sequence < when.sequence
             if below or when.event != "height":
                 return False

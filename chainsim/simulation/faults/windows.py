@@ -1,4 +1,10 @@
-"""The planned faults of a scenario, and each one while it is active."""
+"""The run-time state of faults: ``Planned`` for each fault, and ``Window`` for each activation.
+
+A fault consists of *primitives* (basic actions, such as cutting a link), and names its targets with
+*selectors* such as ``primary``. A *site* is a host in one city; a host with a standby has two
+sites, and can move between them. Each window tallies its effects in ``touched``, so that the
+summary can say what the fault did, or why it did nothing.
+"""
 
 from __future__ import annotations
 
@@ -52,6 +58,7 @@ class Planned:
         """The name that seeds the fault's random numbers; other faults don't affect it."""
         self.picker: Picker | None = None
         self.windows = 0
+        """The number of activations so far."""
         self.matches = 0
         """The number of trigger events so far, up to the required count."""
         self.latest: Window | None = None
@@ -71,6 +78,7 @@ class Planned:
     def salt(self, primitive: int) -> int:
         """The salt that separates a fault action's random numbers from those of the network."""
         digest = sha256(f"{self.name}/{primitive}".encode()).digest()
+        # 0 and 1 are the network's own salts (``draws.FIRST`` and ``draws.AGAIN``).
         return 2 + int.from_bytes(digest[:8], "big") % ((1 << 64) - 2)
 
 
@@ -93,7 +101,9 @@ class Window:
         self.hosts = self.selection.hosts(planned.fault.selectors())
         self._selectors: Final = planned.fault.selectors()
         absent = [
-            self.selection.newcomer(it) for it in self._selectors if not self.selection.one(it)
+            self.selection.newcomer(name)
+            for name in self._selectors
+            if not self.selection.one(name)
         ]
         self.nodes: Final = (*(host.id for host in self.hosts), *filter(None, absent))
         """The selected nodes, with those that the fault names before they have joined."""
@@ -123,12 +133,13 @@ class Window:
         self.is_steady: Final = (
             planned.fault.is_steady() and planned.kind not in world.settings.unsteady_faults
         )
+        """Whether idle time may be skipped while this fault is active."""
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
         """Wrapper factories for the nodes that the fault makes Byzantine, by instance."""
         self.wrappers: Final[dict[int, tuple[int, HostileNode]]] = {}
-        """By instance: (incarnation of the process, its Byzantine wrapper)."""
+        """Host index -> (incarnation of its process, the wrapper that makes it Byzantine)."""
         self._stopped: Final[set[int]] = set()
         self.emitted: FaultTouched | None = None
         """The last emitted record of the fault's effects."""
@@ -137,7 +148,7 @@ class Window:
 
     def of(self, kind: type[P]) -> Iterator[P]:
         """The fault's basic actions (such as cutting a link) of type ``kind``."""
-        return (each for each in self.planned.primitives if isinstance(each, kind))
+        return (action for action in self.planned.primitives if isinstance(action, kind))
 
     @property
     def is_random(self) -> bool:
@@ -159,14 +170,14 @@ class Window:
         """The hosts that are at a site which ``selectors`` matched when the fault began."""
         if not self._has_moves:
             return self.selection.hosts(tuple(selectors))
-        found: dict[int, SimHost] = {}
+        by_instance: dict[int, SimHost] = {}
         for name in selectors:
             if name == EVERYBODY:  # wherever they are
                 hosts = list(self.selection.one(name))
             else:
                 hosts = [host for host, city in self._sites_of(name) if host.city == city]
-            found.update((host.instance, host) for host in hosts)
-        return tuple(found[instance] for instance in sorted(found))
+            by_instance.update((host.instance, host) for host in hosts)
+        return tuple(by_instance[instance] for instance in sorted(by_instance))
 
     def ids(self, selectors: tuple[str, ...]) -> tuple[NodeId, ...]:
         """The ids of the hosts that ``hit`` finds, and of the named validators yet to start."""
@@ -196,8 +207,8 @@ class Window:
             self.links = None
 
     def include(self, host: SimHost) -> None:
-        """Extend the fault to a host that has just joined, if the fault names it. Like a standby,
-        the host also meets the outages and link faults of its city."""
+        """Extend the fault to a host that has just joined, if the fault names it. The outages and
+        link faults of the host's city apply to it too."""
         fault = self.planned.fault
         by_place = bool(self.rules or fault.is_outage()) and not fault.makes_hostile()
         for selector in self.selection.include(host, by_place=by_place):
@@ -236,18 +247,20 @@ class Window:
                 return number
         is_spare = city != self._first_cities.get(host, city)
         if host.kind != "validator":
-            house = self._world.network.hosts.get(host.house)
-            if house is None or house is host:  # its party has no node, or none yet
+            party_node = self._world.network.hosts.get(host.house)
+            if party_node is None or party_node is host:  # its party has no node, or none yet
                 return None
             if not is_spare:  # an unlisted client joins its validator
-                return self.side(partition, house, house.city)
+                return self.side(partition, party_node, party_node.city)
         return self.main_side(partition) if is_spare else len(partition.groups)
 
     def main_side(self, partition: Partition) -> int:
         """The group that stays with the rest of the world, and so with all standby sites: that of
         the unlisted validators, or else the last of those with the most validators."""
         validators = set(self._world.validators) - set(self.selection.hosts(partition.bridge))
-        groups = [validators.intersection(self.selection.hosts(it)) for it in partition.groups]
+        groups = [
+            validators.intersection(self.selection.hosts(group)) for group in partition.groups
+        ]
         if validators.difference(*groups):
             return len(groups)
         return max(range(len(groups)), key=lambda number: (len(groups[number]), number))
@@ -278,7 +291,9 @@ class Window:
 
     def deeds(self) -> tuple[Deeds, ...]:
         """The number and times of each Byzantine validator's acts so far under this fault."""
-        copies = [replace(it, counts=dict(it.counts)) for it in self.touched.nodes.values()]
+        copies = [
+            replace(deeds, counts=dict(deeds.counts)) for deeds in self.touched.nodes.values()
+        ]
         for deeds in copies:
             if not deeds.attacked:
                 process = (self.processes_at_end or self.processes())[deeds.node]
@@ -286,6 +301,7 @@ class Window:
         return tuple(copies)
 
     def _idle_reason(self) -> str:
+        """Explain why the fault has had no effect."""
         touched = self.touched
         if touched.why:
             return touched.why

@@ -1,8 +1,9 @@
-"""The simulated network.
+"""The simulated network, in three models of increasing detail.
 
-``datagrams`` sends single messages, which may be lost or reordered. ``ordered`` sends them over
-``connections``, with the timers of ``timing``; ``paths`` applies faults to each transmission.
-``tcp`` adds the window and the loss recovery of ``congestion``, and loss per segment.
+- ``datagrams`` sends single messages, which may be lost or reordered. Start reading there.
+- ``ordered`` sends them in order over ``connections``, with the timers of ``timing``; ``paths``
+  applies faults to each transmission.
+- ``tcp`` adds TCP's window and loss recovery (``congestion``), and loses single segments.
 """
 
 from consensus.support.module_aliases import forward_attributes

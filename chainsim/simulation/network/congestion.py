@@ -39,6 +39,7 @@ class Piece:
     """Bytes of one message that wait for their transmission."""
 
     of: Segment
+    """The message that the bytes belong to (a ``Segment`` is a message, not a TCP segment)."""
     size: int
     failed_us: int | None = None
     """When these bytes first went unacknowledged; None for new data."""
@@ -88,6 +89,7 @@ class Flow:
     stalled_us: int | None = None
     """Since when data has waited for the window."""
     _credit: int = 0
+    """Acknowledged segments that have not yet added up to one more segment of window."""
     _grows_until_us: int = 0
     """The time until which acknowledgements may enlarge the congestion window (RFC 7661)."""
     _validated_us: int = 0
@@ -95,6 +97,7 @@ class Flow:
     _used: int = 0
     """The largest number of segments in flight since ``_validated_us``."""
     _reduced_us: int = -1
+    """Losses of segments sent up to this time don't halve the window again."""
     _armed_us: int = 0
     """The time of the last acknowledgement or time-out, from which the timers count."""
     _backoffs: int = 0
@@ -130,9 +133,13 @@ class Flow:
         self._validated_us, self._used = now_us, 0
 
     def _grow(self, count: int) -> None:
-        fast = max(0, min(count, self.threshold - self.window))
-        more, self._credit = divmod(self._credit + count - fast, self.window + fast)
-        self.window = min(MAX_WINDOW, self.window + fast + more)
+        """Enlarge the window for ``count`` acknowledged segments: by one for each in slow start,
+        and afterwards by one for each full window."""
+        slow_start = max(0, min(count, self.threshold - self.window))
+        avoidance, self._credit = divmod(
+            self._credit + count - slow_start, self.window + slow_start
+        )
+        self.window = min(MAX_WINDOW, self.window + slow_start + avoidance)
 
     def note_use(self, now_us: int) -> None:
         """Let the congestion window grow only if it limits the sender. Otherwise halve its unused
@@ -167,6 +174,8 @@ class Flow:
 
         self.in_flight += count
         arrived = count - len(lost)
+        # Losses at the very end (the tail) are recorded last, so that this transmission's own
+        # acknowledgement doesn't reveal them. They need a later one, or a timer.
         tail = next(iter(n for n in range(count) if count - 1 - n not in lost), count)
         inner_bytes = lost_bytes * (len(lost) - tail) // max(1, len(lost))
         if len(lost) > tail:
@@ -210,6 +219,7 @@ class Flow:
         return True
 
     def _last_segment(self) -> Hole:
+        """Split off the last unacknowledged segment, which a tail loss probe sends again."""
         hole = self.holes[-1]
         piece = hole.piece
         if piece.size <= MSS or hole.segments == 1:

@@ -1,11 +1,14 @@
-"""The life cycle of connections: handshake, keep-alive, reset and reconnection.
+"""The life cycle of simulated connections: handshake, keep-alive, reset and reconnection.
 
-A reset is one moment for the connection: nothing is sent or retransmitted on it afterwards. Each
-end notices it later, at a time of its own, and reads what arrives in order until then. An end
-closes its old connection before it opens a new one, so ``LinkChanged`` events alternate.
+The two ends of a connection are its *sides* 0 and 1, and the *dialler* is the side that opens it. A
+pair of hosts is *reported* if its nodes get a ``LinkChanged`` event for each change.
 
-A handshake and acknowledgements need both directions. So a one-way cut resets a connection like
-any other cut, although messages flow in the open direction until then.
+A connection is reset at a single moment, after which nothing is sent or retransmitted on it. Each
+end notices that later, and until then reads what arrives in order. An end closes its old connection
+before it opens a new one, so ``LinkChanged`` events alternate between up and down.
+
+A handshake and acknowledgements need both directions. So a one-way cut resets a connection like any
+other cut, although messages flow in the open direction until then.
 """
 
 from __future__ import annotations
@@ -92,6 +95,7 @@ class Connections:
         pair.is_dialling = True
         wait_us = 0
         if dialler is None:
+            # One random number gives both the wait and the side that dials.
             wait_us, dialler = divmod(self.word(pair) % (2 * timing.REDIAL_US), 2)
         self.later(now_us + wait_us, self._dial, (pair, dialler))
 
@@ -107,6 +111,7 @@ class Connections:
             self.connect(now_us, pair, dialler)
 
     def _shake_hands(self, now_us: int, _event_id: int, connection: Connection) -> None:
+        """Attempt the three-way handshake, and schedule either its completion or a retry."""
         if connection.is_reset:
             return
         pair, dialler, paths = connection.pair, connection.dialler, self._paths
@@ -127,16 +132,18 @@ class Connections:
             self.later(done_us, self._open, (connection, dialler))
             done_us += paths.signal_us(there, words[2])
             self.later(done_us, self._open, (connection, 1 - dialler))
+        # Tell the checks about the delay, unless a cut explains it.
         if not rule and (connection.failures or there.rules or back.rules):
             self._waits.wait(now_us, connection.began_us, done_us, "link")
 
     def _open(self, now_us: int, _event_id: int, end: End) -> None:
+        """Let one end start using a connection whose handshake has reached it."""
         connection, side = end
         pair = connection.pair
         old = pair.open[side]
         if old is not None and not connection.is_reset:
             self._close(now_us, 0, (old, side))
-        if connection.is_reset:  # also if the report of the old one's end crashed the node
+        if connection.is_reset:  # Reporting the old connection's end may have crashed the node.
             return
         pair.open[side] = connection
         if pair.reported:
@@ -159,7 +166,7 @@ class Connections:
                 elif (flap := rule.flapping) and flap.down_us > timing.RESET_AFTER_US:
                     due_us = flap.since_us + timing.RESET_AFTER_US
                     times.append((now_us + (due_us - now_us) % (flap.down_us + flap.up_us), rule))
-        connection.expiry = min(times, key=lambda it: it[0], default=None)
+        connection.expiry = min(times, key=lambda expiry: expiry[0], default=None)
         if connection.expiry is not None:
             self.later(connection.expiry[0], self._expire, connection)
 
@@ -205,15 +212,16 @@ class Connections:
         """Reset a connection, and drop its messages from the first that isn't in flight onwards."""
         connection.is_reset = True
         for stream in connection.streams:
-            kept = 0
+            in_flight = 0
             for segment in stream:
                 if segment.arrives_us is None or segment.leaves_ns > now_us * 1000:
                     break
-                kept += 1
-            while len(stream) > kept:
+                in_flight += 1
+            while len(stream) > in_flight:
                 self._carrier.abandon(now_us, stream.pop())
 
     def _close(self, now_us: int, _event_id: int, end: End) -> None:
+        """Let one end notice that its connection is gone, and drop what it has not yet read."""
         connection, side = end
         pair, incoming = connection.pair, connection.streams[1 - side]
         while incoming:

@@ -1,10 +1,17 @@
-"""The simulated network: from a sender's card over a link to a receiver's queue.
+"""The simulated network: it turns each message that a node sends into a future arrival event.
 
-A message leaves when the network card has sent everything before it (bandwidth), then takes the
-link's latency. Links don't preserve order. Faults are looked up at send time; a link without active
-faults needs one random number. ``send_queue`` has the rules for a congested link.
+A message leaves once the sender's network card has sent everything before it, and then takes the
+link's latency. Links don't preserve order. With ``network.downlink``, messages also queue at the
+receiver. ``send_queue`` has the rules for a congested link. Faults are looked up at send time.
 
-With ``network.downlink``, messages then queue at the receiver in order of arrival.
+- A *host* is the simulated machine of one node, and its ``instance`` is its index.
+- A *word* is 64 random bits, which decide a message's latency and loss. It derives from the
+  message's *identity*: sender, receiver, ``key`` (type, view, sequence and so on), ``occurrence``
+  (how often it was sent before) and ``era`` (which changes when those counts are pruned). With one
+  shared generator, removing a fault would change the fate of every later message.
+- The *fast path* computes an arrival time and nothing else. The *slow path* (``_send_one``) also
+  handles faults, congestion and tracing. Where both apply they must give the same time, or tracing
+  would change the run.
 """
 
 from __future__ import annotations
@@ -64,7 +71,7 @@ class Network:
         self.hosts: dict[str, SimHost] = {}
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
-        """The clients of parties that also run a validator; REPLYs to that name go to them."""
+        """Party -> its client, if its name is also a validator's. Replies belong to the client."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
         self._always_slow_path = self.transmission.everywhere
         self.gates: Gates | None = None
@@ -82,11 +89,12 @@ class Network:
         self.overflows = 0
         """The part of ``lost`` that found a full queue."""
         self.skipped = 0
-        """The number of sent messages that belong to skipped idle time, and so can't be lost."""
+        """The part of ``sent`` that was only extrapolated over skipped idle time, and never
+        lost."""
         self._least_us: dict[str, int] = {}
         """The minimum latency, by city of the receiver."""
         self.allows_look_ahead = True
-        """Whether each arrival is scheduled at least one latency early, as ``Inbox`` requires."""
+        """Whether each arrival is known one latency early, so that hosts can use an ``Inbox``."""
         self.on_window_wait: Callable[[NodeId, NodeId, str, int, int], None] | None = None
         """Called with (sender, receiver, message type, since, until) after a TCP window stall."""
 
@@ -95,25 +103,37 @@ class Network:
     def broadcast(
         self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message
     ) -> None:
+        """Send ``message`` to each receiver in ``to``; the copies leave one after another."""
+        # A validator broadcasts to the same peers again and again, so their links are cached.
         plan = sender.last_plan if to is sender.last_to else self._plan(sender, to)
         kind = type(message)
+        # Forwarded requests must not delay votes on a card with limited bandwidth. Only
+        # ``unicast`` can defer them.
         if kind is Request and sender.kind != "client" and sender.ns_per_kbyte:
             for name in to:
                 self.unicast(now_us, sender, name, message)
             return
         self.sent[kind] += len(to)
         key = self._key(kind, message)
+        # A repeated message needs new random bits, or one that was lost would be lost each time.
         occurrence = sender.occurrences.broadcast(key, to)
+        # The receivers can't share one draw if some were sent the message more often than others
+        # (-1), or if a receiver is unknown, listed twice or the sender itself (``apart``).
         if occurrence < 0 or plan.apart:
             for name in to:
                 self._unicast(now_us, sender, name, message, key)
             return
         era = sender.occurrences.era(key)
         words = self._draws.words(sender.instance, EVERYBODY, key, era, occurrence, plan.width)
+        # Ids order simultaneous events. Each arrival adds its receiver's bits (``packed``).
         event_id = sender.last_event = sender.last_event + NEXT_EVENT
+        # The card counts nanoseconds, since a small message can leave in under a microsecond.
         per_message_ns = message.wire_size * sender.ns_per_kbyte // 1000
         now_ns = now_us * 1000
         free_ns = start_ns = sender.card_free_ns if sender.card_free_ns > now_ns else now_ns
+        # The loop below knows nothing of faults (``rules``), tracing or queues, and can't serve
+        # receivers with and without an inbox at once (``mixed``). In those cases, take the slow
+        # path.
         if (
             self._always_slow_path
             or sender.rules
@@ -132,15 +152,19 @@ class Network:
             free_ns += per_message_ns
             # As ``latency.delay_us``, without the cost of a call.
             took_us = base_us + (spread_us * table[words[word] & INDEX_MASK] >> SCALE_BITS)
+            # Round up, so that a message never sets off before its last bit has left the card.
             at_us = (free_ns + 999) // 1000 + took_us
             if ahead:
+                # The sink is the receiver's inbox, which spares the scheduler an event for each
+                # message. If the inbox would wake only later, it would miss this arrival.
                 heappush(sink.arrivals, (at_us, event_id | packed, message))
                 if at_us < sink.due_us:
                     sink.wake_for(at_us, event_id | packed)
             else:
                 heappush(heap, (at_us, MESSAGE, event_id | packed, sink, message))
         sender.card_free_ns = free_ns
-        if per_message_ns and plan.fast:  # the last copy waits longest
+        # Report the card's work. The last copy is reported separately, because it waits longest.
+        if per_message_ns and plan.fast:
             last_us = (free_ns - per_message_ns) // 1000
             sender.link_meter.work(now_us, start_ns // 1000, last_us)
             sender.link_meter.work(now_us, last_us, free_ns // 1000)
@@ -149,12 +173,15 @@ class Network:
         """Send ``message`` to one receiver; a REPLY to a validator goes to its party's client."""
         kind = type(message)
         if kind is Reply:
+            # The name alone would select the party's validator, and the client would wait forever.
             to = self.operator_clients.get(to, to)
         elif (
             kind is Request
             and sender.kind != "client"
             and (sender.send_queue.deferred or sender.card_free_ns > now_us * 1000 + BUFFER_NS)
         ):
+            # The card is congested, so votes go first. A request also queues behind earlier
+            # deferred ones, which it would otherwise overtake.
             self._defer(now_us, sender, to, message)
             return
         self.sent[kind] += 1
@@ -163,12 +190,14 @@ class Network:
     def _defer(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         """Queue a forwarded client request until the sender's network card is idle."""
         if cause := sender.send_queue.defer(now_us, to, message):
+            # A deferred request is counted when it leaves the queue, and this one never will.
             self.sent[Request] += 1
             self.drop(now_us, sender.id, to, message, cause)
         elif not sender.send_queue.is_scheduled:
             self._await_card(sender)
 
     def _await_card(self, sender: SimHost) -> None:
+        """Schedule ``_send_deferred`` for the first microsecond in which the card is idle."""
         sender.send_queue.is_scheduled = True
         sender.push(-(-sender.card_free_ns // 1000), LINK, self._send_deferred, sender)
 
@@ -190,6 +219,7 @@ class Network:
     def _unicast(
         self, now_us: int, sender: SimHost, to: NodeId, message: Message, key: Key
     ) -> None:
+        """Send to one receiver a message that the caller has already counted in ``sent``."""
         target = sender.targets.get(to) or self._target(sender, to)
         if target is None:
             self.drop(now_us, sender.id, to, message, "unknown")
@@ -224,6 +254,7 @@ class Network:
         era: int,
         occurrence: int,
     ) -> None:
+        """Send a broadcast on the slow path, one receiver at a time."""
         for target in targets:
             word = words[target.host.word]
             self._send_one(now_us, sender, target, message, word, event_id, key, era, occurrence)
@@ -243,13 +274,16 @@ class Network:
         """Send one message over one link, subject to loss, delay and copies."""
         if self._recorder.messages:
             self.moved(now_us, sender.id, "sent", target.host.id, message, event_id | target.packed)
-        if target.host is sender:  # a loop back never reaches the card
+        # A message to oneself never reaches the card, so it takes no time and can't be lost.
+        if target.host is sender:
             self.transmission.arrives(now_us, event_id | target.packed, target, message)
             return
+        # Without dropping duplicates, retransmissions could fill a slow link faster than it drains.
         if self._is_queued(now_us, sender, target, message):
             receiver, arrival = target.host.id, event_id | target.packed
             self.drop(now_us, sender.id, receiver, message, COALESCED, arrival)
             return
+        # Occupy the card before deciding on loss: a lost message has used bandwidth too.
         leaves_ns = self._leaves_ns(now_us, sender, message.wire_size)
         if self._always_slow_path or target.instance in sender.rules:
             identity = sender.instance, target.instance, key, era, occurrence
@@ -262,16 +296,17 @@ class Network:
 
     def least_us(self, host: SimHost) -> int:
         """Minimum fault-free latency from any node to ``host``."""
-        found = self._least_us.get(host.city)
-        if found is None:
+        least_us = self._least_us.get(host.city)
+        if least_us is None:
             cities = {other.city: None for other in self.hosts.values()}
             links = [self._settings.latency.between(city, host.city) for city in cities]
-            found = self._least_us[host.city] = min(link.delay_us(0) for link in links)
-        return found
+            least_us = self._least_us[host.city] = min(link.delay_us(0) for link in links)
+        return least_us
 
     def longest_us(self) -> int:
         """The 99.9th percentile of latency on the slowest fault-free link."""
         cities = {host.city: None for host in self.hosts.values()}
+        # A node may move to its standby site later, and the result must hold there too.
         cities |= {host.spare_city: None for host in self.hosts.values() if host.standby}
         return self._settings.latency.longest_us(cities, self._settings.network.jitter)
 
@@ -284,7 +319,8 @@ class Network:
         return size
 
     def buffered(self) -> Iterator[Message]:
-        """The messages in flight whose arrival isn't a scheduler event or in an inbox."""
+        """The messages in flight that faults are holding back, and that no event will deliver
+        yet."""
         yield from self._gated.values()
         yield from (arrival[3] for clog in self.transmission.clogs for arrival in clog.held)
 
@@ -296,10 +332,12 @@ class Network:
 
     def relocated(self) -> None:
         """Called when a host has joined or moved to another city, while its process is down."""
+        # The cached links contain the latencies between the old cities.
         for host in self.hosts.values():
             host.forget_latencies()
 
     def discard(self) -> None:
+        """Break the reference cycles of a finished run, so that its memory is freed."""
         self.hosts.clear()
         self.gates = None
         del self.transmission
@@ -308,12 +346,15 @@ class Network:
 
     def _is_queued(self, now_us: int, sender: SimHost, target: Target, message: Message) -> bool:
         """Whether an identical message still waits in the sender's queue for this receiver."""
+        # The message waits for the most congested of the card, a throttled link and the downlink.
         now_ns, start_ns = now_us * 1000, sender.card_free_ns
         if sender.rules:
             link_ns = self.transmission.link_free_ns(sender.instance, target.instance)
             start_ns = max(start_ns, link_ns)
         if self.has_downlinks and target.host.downlink is not None:
             start_ns = max(start_ns, target.host.downlink.free_ns)
+        # A short backlog fits into the socket's buffer, where a real sender couldn't drop it
+        # either.
         if start_ns <= now_ns + BUFFER_NS:
             return False
         return not sender.send_queue.admit(now_ns, start_ns, target.instance, message)
@@ -329,17 +370,20 @@ class Network:
         return leaves_ns
 
     def _key(self, kind: type[Message], message: Message) -> Key:
+        """The part of a message's identity that its content determines."""
         number = draws.type_number(kind)
+        # All replies of a validator have the same sender, so the client tells them apart.
         author = message.client if kind is Reply else message.sender  # type: ignore[attr-defined]
         peer = self.hosts.get(author)
         view, sequence = message.slot()
         return number, peer.instance if peer is not None else 0, message.epoch, view, sequence
 
     def _plan(self, sender: SimHost, to: tuple[NodeId, ...]) -> Plan:
+        """The precomputed links from ``sender`` to the receivers ``to``, cached for next time."""
         plan = sender.plans.get(to)
         if plan is None:
-            found = (sender.targets.get(name) or self._target(sender, name) for name in to)
-            targets = tuple(target for target in found if target is not None)
+            looked_up = (sender.targets.get(name) or self._target(sender, name) for name in to)
+            targets = tuple(target for target in looked_up if target is not None)
             instances = {target.instance for target in targets}
             ahead = [target.inbox is not None for target in targets]
             plan = Plan(
@@ -353,6 +397,8 @@ class Network:
                 mixed=any(ahead) and not all(ahead),
                 apart=len(instances) < len(to) or sender.instance in instances,
             )
+            # Bound the memory of a sender whose receivers keep changing. Plans are cheap to
+            # rebuild.
             if len(sender.plans) >= PLAN_LIMIT:
                 sender.plans.clear()
             sender.plans[to] = plan
@@ -360,12 +406,15 @@ class Network:
         return plan
 
     def _target(self, sender: SimHost, to: str) -> Target | None:
+        """Build and cache the link from ``sender`` to ``to``; None if no host has that name."""
         host = self.hosts.get(to)
         if host is None:
             return None
         settings = self._settings
         link = settings.latency.between(sender.city, host.city, settings.network.jitter)
         recorder = self._recorder
+        # Choose the arrival's handler once per link, so that a message pays only for the features
+        # in use. The last wrapper runs first: downlink, then gate, then host.
         arrive = host.arrive_recorded if recorder.arriving else host.arrive
         if recorder.messages:
             arrive = host.arrive_traced
@@ -413,6 +462,7 @@ class Network:
         if rule is None:
             arrive(now_us, event_id, message)
         elif rule.gate == "hold":
+            # Pass the gate again on release, because the next stage may close this link too.
             again = partial(self._pass_gate, sender, host, arrive)
             self._gated[event_id] = message
             self.gates.waiting[event_id] = partial(self._release, event_id, again)
@@ -429,6 +479,7 @@ class Network:
     ) -> None:
         """Count a message as lost; ``event_id`` is that of its arrival."""
         self.dropped[type(message), cause] += 1
+        # The checks know when faults are active, but would take a stall from random loss for a bug.
         if cause in ("loss", "overflow"):
             self.count_loss(now_us)
         if cause == "overflow":

@@ -1,11 +1,14 @@
-"""The combined effect of all faults on one message on a link.
+"""Works out the combined effect (a ``Flight``) of all of a link's faults on one message.
+
+Each active fault puts a ``LinkRule`` on the link. A *clog* buffers all messages until it ends, a
+*hold* buffers selected ones, and a *mangle* drops, delays, copies or damages selected ones.
 
 The order of faults doesn't matter. Losses combine to ``1 - (1 - a)(1 - b)``, and so do the
 probabilities of ``duplicate`` and ``reorder``. The highest latency and the lowest bandwidth apply.
 Delays are added, and a clog buffers whatever isn't lost.
 
-Each fault counts its effects. If several do the same to a message, only the one that began first
-counts it.
+Each fault keeps a tally of its effects (``Touched``). If several do the same to a message, only the
+one that began first counts it; the others count it as ``covered``.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ class Flight(msgspec.Struct):
 
     message: Message
     claims: Claims
+    """Which holds have selected the message."""
     cause: str = ""
     """Why the message is lost; empty if it isn't."""
     clog: Clogged | None = None
@@ -122,7 +126,7 @@ def flight_of(
 
 
 def is_held_by(rule: LinkRule, claims: Claims, message: Message, now_us: int, draws: Draws) -> bool:
-    """Whether a rule keeps a message waiting. A hold that hasn't seen the message decides now."""
+    """Whether a rule keeps a message waiting. A hold decides once per message, at first sight."""
     if rule.holding is None:
         return rule.clog is not None
     if rule.holding not in claims.is_selected:
@@ -178,7 +182,7 @@ def _loses(
 def _selects(
     rule: LinkRule, identity: Identity, message: Message, now_us: int, draws: Draws
 ) -> bool:
-    """Whether the rule of a ``mangle`` fault acts on a message, which it counts if it matches."""
+    """Whether a ``mangle`` fault's rule acts on a message. Also updates the fault's match count."""
     mangler = rule.mangler
     assert mangler is not None
     is_match = mangler.matches(message)
@@ -189,6 +193,7 @@ def _selects(
 
 
 def _happens(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:
+    """Draw whether an effect of ``rule`` with the probability ``chance`` hits this message."""
     word = draws.words(*identity, 1, rule.salt)[0]
     return word >> LOSS_SHIFT & CHANCE_MASK < chance
 

@@ -1,7 +1,8 @@
 """Stops messages when they arrive on a link that a ``stage`` fault has closed.
 
-Other link faults act when a message is sent. They cannot separate two messages that are in flight
-together, as a cut between two steps of the receiver must.
+A ``stage`` fault is one step of a scripted schedule, such as "cut a validator off after its next
+disk write". Other link faults act when a message is sent, so they couldn't stop a message that is
+already in flight at that moment.
 """
 
 from __future__ import annotations

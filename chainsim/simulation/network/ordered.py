@@ -1,10 +1,10 @@
-"""Ordered links: within a connection, a node receives a prefix of what its peer sent.
+"""A network with ordered links: within a connection, a node receives a prefix of what was sent.
 
 Each message joins the stream of its connection and is transmitted until a transmission gets
 through. It is delivered once all messages before it are. ``_transmit`` decides when a message
 arrives; ``tcp`` replaces it with a finer model.
 
-What each cause does to a message:
+How each disturbance affects a message (a *clog* is a fault that buffers a link's messages):
 
 - Jitter, ``reorder``, a delay: the message holds up those behind it.
 - Loss, damage, a short cut or clog: the message is retransmitted after a round trip plus 200 ms,
@@ -58,7 +58,7 @@ from nodes.touched import HELD, LOST
 
 
 class OrderedNetwork(Network):
-    """Sends messages over connections. If ``reports``, ledger nodes get ``LinkChanged`` events."""
+    """Sends messages over connections. With ``reports``, validators get ``LinkChanged`` events."""
 
     ORDERED = True
     RECEIVER_DOWN = "disconnected"
@@ -105,7 +105,8 @@ class OrderedNetwork(Network):
     # Changes of processes and faults
 
     def process_changed(self, now_us: int, host: SimHost) -> None:
-        if not host.up or now_us:  # a late first boot voids connections that were begun at time 0
+        # A host that first boots after time 0 was down while peers began to connect to it.
+        if not host.up or now_us:
             for pair, side in self._pairs[host.instance].values():
                 self._connections.crashed(now_us, pair, side)
         if host.up and self._reports and host.kind == "validator":
@@ -116,7 +117,7 @@ class OrderedNetwork(Network):
     def rules_changed(self, now_us: int) -> None:
         for peers in self._pairs.values():
             for pair, side in peers.values():
-                if side:
+                if side:  # Each pair is listed twice; handle it once.
                     continue
                 if connection := pair.live:
                     self._connections.watch(now_us, connection)
@@ -142,15 +143,16 @@ class OrderedNetwork(Network):
         return Route(one, there), Route(other, back)
 
     def _pair(self, host: SimHost, peer: SimHost) -> tuple[Pair, int]:
-        found = self._pairs[host.instance].get(peer.instance)
-        if found is None:
-            one, other = sorted((host, peer), key=lambda it: it.instance)
+        """The ``Pair`` of two hosts, created at first use, and the side that ``host`` has in it."""
+        pair_and_side = self._pairs[host.instance].get(peer.instance)
+        if pair_and_side is None:
+            one, other = sorted((host, peer), key=lambda end: end.instance)
             reported = self._reports and one.kind == other.kind == "validator"
             pair = Pair(self._routes(one, other), reported)
             self._pairs[one.instance][other.instance] = pair, 0
             self._pairs[other.instance][one.instance] = pair, 1
-            found = pair, int(host is other)
-        return found
+            pair_and_side = pair, int(host is other)
+        return pair_and_side
 
     # Sending
 
@@ -165,6 +167,7 @@ class OrderedNetwork(Network):
 
     def unicast(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         if type(message) is Switch:
+            # This marker is never transmitted: the node's later messages use the new connection.
             connection, side = message.end
             connection.pair.known[side] = connection
             return
@@ -256,6 +259,7 @@ class OrderedNetwork(Network):
             return
         connection, side = segment.connection, segment.side
         sender, receiver, key, era, occurrence = segment.identity
+        # Each attempt gets its own random numbers, or a lost message would be lost every time.
         identity = sender, receiver, key, era + (segment.failures << ATTEMPT_SHIFT), occurrence
         leaves_ns = segment.leaves_ns = max(segment.leaves_ns, now_us * 1000)
         route = connection.pair.routes[side]
@@ -272,6 +276,7 @@ class OrderedNetwork(Network):
             connection.last_arrival_us[side] = at_us
 
     def _retry(self, now_us: int, segment: Segment) -> None:
+        """Schedule a lost message's retransmission, or reset the connection if it took too long."""
         connection, pair = segment.connection, segment.connection.pair
         leaves_us = segment.leaves_ns // 1000
         if not segment.failures:
@@ -328,6 +333,7 @@ class OrderedNetwork(Network):
         return rule is not None
 
     def _unblock(self, connection: Connection, side: int, rule: LinkRule, now_us: int) -> None:
+        """At a stage's end, resume a stopped stream, or reset it if the stage drops messages."""
         stream = connection.streams[side]
         if rule.gate == "lose":
             while stream:

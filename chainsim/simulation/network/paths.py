@@ -1,7 +1,11 @@
-"""The effect of the network and its faults on single transmissions of a connection.
+"""Decides whether and when a single transmission on an ordered connection arrives.
 
-The transport detects damage and discards copies, so a damaged transmission counts as lost and a
-copy has no effect. A clog withholds acknowledgements too, so it acts like a cut.
+The ordered network calls it for each attempt to send a message. The transport detects damage and
+discards copies, so a damaged transmission counts as lost and a copy has no effect. A *clog* (a
+fault that buffers a link's messages) withholds acknowledgements too, so it acts like a cut.
+
+A ``word`` is 64 random bits, derived from the message's ``identity``; ``rules`` are the effects of
+the active faults on a link.
 """
 
 from __future__ import annotations
@@ -87,6 +91,7 @@ class Paths(Transmission):
             rules = tuple(rule for rule in rules if not rule.holds_until_end)
         flight = flight_of(rules, identity, message, now_us, self._draws)
         if flight.cause or is_lost:
+            # ``struck`` reports that a fault has affected its first message.
             if flight.strikes:
                 self.struck(now_us)
             if not flight.cause:
@@ -106,12 +111,13 @@ class Paths(Transmission):
             ends = sender.instance, route.target.instance
             leaves_ns = self._link_leaves_ns(ends, flight.bandwidth_bps, size, leaves_ns)
             sender.link_meter.wait(now_us, now_us, leaves_ns // 1000, "link")
-        late_us = detour_us + flight.late_us + sum(it.delay_us for it in flight.manglings)
+        late_us = detour_us + flight.late_us + sum(action.delay_us for action in flight.manglings)
         at_us = (leaves_ns + 999) // 1000 + self.latency_us(link, word) + late_us
         flight.note_arrival(at_us)
         return at_us
 
     def _detour_us(self, flight: Flight, identity: Identity, link: LinkLatency) -> int:
+        """The extra delay of a message that is chosen for reordering: a second latency, or 0."""
         reorder = self._reorder if flight.reorder is None else flight.reorder
         if not reorder:
             return 0

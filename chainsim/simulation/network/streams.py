@@ -1,6 +1,7 @@
-"""The state of ordered links: a pair of hosts, its connections, and their two streams each.
+"""The state of the ordered network: pairs of hosts, their connections, and the messages on them.
 
-The two ends of a pair are its *sides* 0 and 1. A route or stream has the index of its sender.
+The two ends of a pair are its *sides* 0 and 1. A connection has a *stream* of undelivered messages
+in each direction. Routes and streams are indexed by the side that sends.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ class Pair:
     is_dialling: bool = False
     """Whether an attempt to connect is scheduled."""
     draws: int = 0
+    """The number of random numbers that have been drawn for this pair."""
 
     def host(self, side: int) -> SimHost:
         return self.routes[side].sender
@@ -48,6 +50,7 @@ class Connection:
 
     pair: Pair
     dialler: int
+    """The side that opened the connection."""
     began_us: int
     streams: tuple[deque[Segment], deque[Segment]] = field(
         default_factory=lambda: (deque(), deque())
@@ -56,6 +59,7 @@ class Connection:
     last_arrival_us: list[int] = field(default_factory=lambda: [0, 0])
     """For each sending end, the latest arrival time of its transmissions so far."""
     failures: int = 0
+    """The number of failed handshakes."""
     is_reset: bool = False
     cut_us: int | None = None
     """The time since which a fault has cut at least one direction."""
@@ -65,7 +69,7 @@ class Connection:
 
 @dataclass(slots=True, eq=False)
 class Segment:
-    """One message in a stream."""
+    """One whole message in a stream, with the state of its transmission."""
 
     connection: Connection
     side: int

@@ -1,10 +1,12 @@
-"""Ordered links whose timing is that of TCP; ``congestion`` has the sender's rules.
+"""A network of ordered links with TCP's timing; ``congestion`` has the sender's rules.
 
-A message that fits into the window and loses nothing costs no more events than a datagram. Other
-messages wait in their flow, which has an event for each acknowledgement or timer that it needs.
+A *flow* is the sender's state for one direction of a connection. A message that fits into its
+window and loses nothing costs the simulator one event, like a datagram. Other messages wait in
+their flow, which has an event for each acknowledgement or timer that it needs.
 
-Unless nodes are told about connections, a message is handed to its receiver like a datagram as soon
-as its arrival time and those of all earlier messages are known. So CPUs can still work ahead.
+Unless nodes are told about connections (``reports``), a message is handed to its receiver as soon
+as its arrival time and those of all earlier messages are known. That keeps the optimisation by
+which a receiver processes its known arrivals ahead of the scheduler.
 
 TCP also applies to the links of clients. Its constants come from the RFCs and Linux's defaults;
 none is fitted. The exception is the reset after 5 s, an *estimate* for a service that detects dead
@@ -67,6 +69,7 @@ class TcpNetwork(OrderedNetwork):
         """Each link's newest TCP sender state, by ``sender.id_base | receiver.packed``."""
         self._loss: Final = chance(settings.network.loss)
         self._is_plain: Final = not reports and not settings.network.reorder
+        """Whether the settings permit the fast path of ``_send_each``."""
         self._connections.backoff_us = timing.syn_backoff_us
         self.allows_look_ahead = not reports
 
@@ -134,13 +137,17 @@ class TcpNetwork(OrderedNetwork):
                 and not (sender.rules or target.host.rules or flow.connection.is_reset)
                 and start_ns <= now_ns + BUFFER_NS
             ):
+                # Bytes that fit into the previous segment's spare ``room`` need no new segment.
                 rest = size - flow.room if now_ns <= flow.room_until_ns else size
                 count = -(-rest // MSS)
                 if flow.window > INITIAL_WINDOW or 2 * (flow.in_flight + count) > flow.window:
                     flow.acknowledge(now_us)
+                # ``word`` decides only on one segment and its acknowledgement, so a longer message
+                # may lose others.
                 is_lossy = loss and (
                     count > 1 or word >> LOSS_SHIFT & CHANCE_MASK < loss or word >> ACK_SHIFT < loss
                 )
+                # A window that is at most half used doesn't grow, so its upkeep can be skipped.
                 if 2 * (flow.in_flight + count) <= flow.window and not is_lossy:
                     arrival = event_id | target.packed
                     if is_traced:
@@ -169,6 +176,7 @@ class TcpNetwork(OrderedNetwork):
             self._paths.arrives(now_us, event_id, target, message)
 
     def _is_queued(self, now_us: int, sender: SimHost, target: Target, message: Message) -> bool:
+        """Whether an identical message still waits for this receiver; if not, note this one."""
         flow = self._flows.get(sender.id_base | target.packed)
         if flow is None or not flow.queue or flow.connection.is_reset:
             return super()._is_queued(now_us, sender, target, message)
@@ -277,6 +285,8 @@ class TcpNetwork(OrderedNetwork):
         else:
             lost = paths.lost_segments(now_us, there, identity, word, count)
         arrived = count - len(lost)
+        # A message is complete only when its lost segments are resent. If any segment arrives, at
+        # least one byte does.
         lost_bytes = min(size - (arrived > 0), len(lost) * MSS) if arrived or not lost else size
         ack_us = None
         if at_us is not None and arrived and not paths.loses_acks(now_us, back, word, arrived):

@@ -1,7 +1,8 @@
-"""The effect of the network and its faults on TCP segments that leave together.
+"""Decides which TCP segments of one transmission, and which acknowledgements, are lost.
 
 Random loss and damage are decided separately for each segment and for the acknowledgements. All
-other faults act on the segments of one transmission as they would on a message.
+other faults act on the segments of one transmission as they would on a whole message. A ``word`` is
+64 random bits, and a probability is a fraction of ``2**CHANCE_BITS``.
 """
 
 from __future__ import annotations
@@ -59,6 +60,7 @@ class TcpPaths(Paths):
         for rule in back.rules:
             loss = either(loss, either(rule.loss, rule.corrupt))
         acks = min(-(-count // 2), CHANCE_BITS)  # one for every second segment
+        # All of them are lost with the probability loss**acks; the shift restores its scale.
         return bool(word >> ACK_SHIFT < loss**acks >> CHANCE_BITS * (acks - 1))
 
 
@@ -67,4 +69,5 @@ def _is_lossy(rule: LinkRule) -> bool:
 
 
 def _below(chance: int, words: tuple[int, ...]) -> set[int]:
+    """The positions of the random words that make an event of probability ``chance`` happen."""
     return {i for i, word in enumerate(words) if word >> LOSS_SHIFT & CHANCE_MASK < chance}

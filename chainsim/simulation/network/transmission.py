@@ -1,8 +1,9 @@
-"""Carries a message over a link with faults: loss, delay, copies, damage.
+"""Carries a message over a link that may lose, delay, copy or damage it.
 
-The network's own probabilities apply to all links; ``flight`` adds the effects of active faults.
-Random numbers derive from the message's identity and from the fault (``draws``), so no fault
-changes those of another.
+This is the slow path of ``datagrams``. The network's own probabilities apply to all links;
+``flight`` adds the effects of active faults, each of which tallies them in a ``Touched``. Random
+numbers (64-bit *words*) derive from the message's identity and from the fault, so adding one fault
+doesn't change the random numbers of another.
 """
 
 from __future__ import annotations
@@ -167,6 +168,7 @@ class Transmission:
         """Deliver a message that a fault has held, unless another one holds it too."""
         at_us, event_id, target, message, claims = arrival
         for rule in sender.rules.get(target.instance, ()):
+            # A compatibility setting: a hold that waits for a type of message lets this one pass.
             if self._settings.release_ignores_hold_until and rule.holding and rule.holding.types:
                 continue
             buffer = rule.clog or rule.holding
@@ -177,6 +179,7 @@ class Transmission:
         self.arrives(max(at_us, now_us), event_id, target, message)
 
     def arrives(self, at_us: int, event_id: int, target: Target, message: Message) -> None:
+        """Schedule a message's arrival, in the receiver's inbox if it has one."""
         if target.inbox is None:
             heappush(self._heap, (at_us, MESSAGE, event_id, target.arrive, message))
         else:
@@ -203,7 +206,7 @@ class Transmission:
         for action in manglings:
             if action.replay_us is not None:
                 times_us.append(times_us[0] + action.replay_us)
-        del times_us[COPIES:]  # they have four bits of an event id
+        del times_us[COPIES:]  # An event id has only four bits for the number of a copy.
 
     def link_free_ns(self, sender: int, receiver: int) -> int:
         """When a link that a fault has limited in bandwidth becomes free; 0 for other links."""
@@ -219,6 +222,7 @@ class Transmission:
         return leaves_ns
 
     def latency_us(self, link: LinkLatency, word: int) -> int:
+        """One message's latency on ``link``, with jitter, as the random ``word`` selects it."""
         delay_us = link.delay_us(word)
         if self._model_jitters and isinstance(link, Target):
             jittering = fixed_latency(delay_us, self._settings.network.jitter)

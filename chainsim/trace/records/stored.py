@@ -1,4 +1,10 @@
-"""The records that a trace file can hold, and the base class of all records."""
+"""The records that a trace file can hold, and the base class of all records.
+
+A run's *trace* is the sequence of these records, and its *digest* is a hash of the main ones
+(``MILESTONES``). Several records describe the *plan*, the scenario's list of transactions. Each
+planned transaction is a *step*, and a *verb* is an action of several steps, such as ``pay``,
+``admit`` (add a validator) or ``move`` (take customers to another custodian).
+"""
 
 from __future__ import annotations
 
@@ -32,8 +38,8 @@ class Signed(Record, frozen=True, tag="signed"):
 
 
 VIEW_CHANGE_REQUESTED = "view-change-requested"
-"""The milestone of a validator that the fault ``change-view`` tells to call for ``view``. Its host
-records it, so that the checks need not trust the cause that the replica gives."""
+"""The event of a ``Reached`` record when the fault ``change-view`` makes a validator ask for a new
+view. The simulator records it, so that the checks need not trust the replica's stated cause."""
 
 
 class Reached(Record, frozen=True, tag="reached"):
@@ -75,8 +81,8 @@ class Installed(Record, frozen=True, tag="installed"):
 
 DIVERGED = "diverged"
 STILL_DIVERGED = "still-diverged"
-"""The events of the ``Reached`` records that give the hashes of a validator's first and further
-``Diverged`` blocks in files."""
+"""The events of the ``Reached`` records that store the hash of a miscalculated block: one for a
+validator's first such block, and one for its later ones."""
 
 
 class TimerExpired(Record, frozen=True, tag="timer"):

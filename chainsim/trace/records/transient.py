@@ -1,4 +1,9 @@
-"""The records that only subscribers get. No file holds them, and the digest omits them."""
+"""The trace records that are passed only to subscribers in memory, such as checks and dashboard.
+
+No file holds them, and the run's digest (the hash of its trace) omits them, so they can change
+without breaking replays. A *diverged* validator is one that a fault has made miscalculate a
+balance. A *twinned* validator is a Byzantine one that runs as two copies with the same key.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +24,8 @@ from nodes.touched import Deeds
 
 
 class Diverged(Record, frozen=True, tag="diverged"):
-    """A validator holds a wrong ``block`` that the fault ``diverge`` explains. Its next record,
-    ``Executed`` or ``Installed``, is of the ``correct`` one."""
+    """A validator holds a wrong ``block`` because of the fault ``diverge``. Its next record,
+    ``Executed`` or ``Installed``, describes the ``correct`` block instead."""
 
     block: Block
     correct: Block
@@ -94,12 +99,13 @@ class Inconsistent(Record, frozen=True, tag="inconsistent"):
 
 
 class VariantHandled(Record, frozen=True, tag="variant-handled"):
-    """A validator handled an event, and its replica overrides the ``handle`` of PBFT or QBFT."""
+    """A validator handled an event with a user's subclass that overrides PBFT's or QBFT's
+    ``handle``."""
 
     event: Event
     effects: list[Effect]
     shipped: list[Event | Effect]
-    """The events that the shipped ``handle`` got meanwhile, and the effects that it returned."""
+    """The events that the built-in ``handle`` got meanwhile, and the effects that it returned."""
 
 
 class Claimed(Record, frozen=True, tag="claimed"):
@@ -225,12 +231,12 @@ class Hindered(Record, frozen=True, tag="hindered"):
     """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
     dropped: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(message types, links) wherever every message of these types is dropped, or held until
-    the fault ends; none means all."""
+    the fault ends. An empty tuple of types means all types."""
     selective: tuple[tuple[NodeId, NodeId, tuple[str, ...]], ...] = ()
     """(sender, receiver, message types) of the ``lines`` that are reliable for all other types."""
     losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(fault's index, message types, links) wherever a fault stops every message of these types,
-    if only while it flaps; none means all."""
+    even if only while a flapping link is down. An empty tuple of types means all types."""
 
     def dead(self) -> frozenset[tuple[NodeId, NodeId]]:
         """The links that are cut, or on which every message is dropped."""
@@ -238,7 +244,7 @@ class Hindered(Record, frozen=True, tag="hindered"):
 
     def dead_at(self, at_us: int) -> frozenset[tuple[NodeId, NodeId]]:
         """The dead links, and the flapping ones that are down at a time."""
-        return self.dead().union(*(each.links for each in self.flapping if each.is_down(at_us)))
+        return self.dead().union(*(flap.links for flap in self.flapping if flap.is_down(at_us)))
 
 
 Queue = Literal["cpu", "requests", "link", "downlink", "disk"]
