@@ -1,13 +1,16 @@
-"""The pool of waiting requests: fair among clients, and bounded.
+"""The mempool: the requests that a validator has received and not yet executed.
 
-One queue per client, in order of request number; ``select`` goes round the clients in the order
-of their names, taking the lowest number of each, and resumes where it stopped. Every bound has a
-name, and a full queue refuses what comes later: nothing that waits is ever pushed out, so a flood
-from one client can't evict another's request (rule 32).
+A request is *fresh* (unproposed) when it arrives, *selected* once it is in a proposed batch, and
+removed once it is executed. Selected requests stay in the pool because a proposal can be lost in a
+view change, after which they must be proposed again.
 
-A (client, number) holds one request, the first that came. A Byzantine client may sign two
-operations under one number and send one to each validator, so a proposal may carry the other
-one: ``mark_selected`` and ``remove`` therefore go by the number, not by the digest.
+Each client has its own queue, ordered by request number. ``select`` takes one request from each
+client in turn, so a busy client can't starve the others. A full queue or pool refuses newcomers and
+never evicts, so a flood from one client can't push out another's request (PBFT rule 32).
+
+For each (client, number), the pool keeps the first request that came. A Byzantine client may sign
+two operations under one number and send them to different validators, so a proposal may carry the
+other one. ``mark_selected`` and ``remove`` therefore look requests up by number, not by digest.
 """
 
 from __future__ import annotations
@@ -57,6 +60,8 @@ def limit_reached(parameters: Parameters, requests: Sequence[Request]) -> str:
     if len(requests) >= parameters.block_max_txs:
         return "block_max_txs"
     limit, size_of = _byte_limit(parameters)
+    # The block is full if one more request of average size would not fit. Both sides are multiplied
+    # by the number of requests, to avoid a division.
     is_full = sum(map(size_of, requests)) * (len(requests) + 1) > limit * len(requests)
     return "block_max_bytes" if is_full else ""
 
@@ -70,6 +75,8 @@ def _contains(ordered: list[int], number: int) -> bool:
 
 
 class _Queue:
+    """One client's waiting requests, by request number."""
+
     __slots__ = ("fresh", "numbers", "waiting")
 
     def __init__(self) -> None:
@@ -84,8 +91,9 @@ class Mempool:
     """A validator's waiting requests; implements ``consensus.protocol.RequestPool``.
 
     ``acceptable`` checks that the ledger could execute a request: the key is the sender's and the
-    number is free. This keeps forged and already executed requests out of the pool.
-    ``is_used`` checks only a client's number. The two limits override those of ``parameters``.
+    number is unused. This keeps forged and already executed requests out of the pool. ``is_used``
+    says whether a client has used up a number. ``per_client_limit`` and ``total_limit`` override
+    the limits in ``parameters``.
     """
 
     def __init__(
@@ -112,11 +120,15 @@ class Mempool:
         """The client served last."""
         self._digests: set[bytes] = set()
         self._proposed: set[tuple[NodeId, int]] = set()
-        """(client, number) of proposed requests not in the pool; they arrive already selected."""
+        """(client, number) of requests that were seen in a proposal before they reached the pool.
+        If such a request arrives, it is selected from the start."""
         self._fresh = 0
+        """The number of unproposed requests of all clients."""
         self._oldest: dict[NodeId, int] = {}
+        """Each client's lowest waiting request number."""
 
     def __len__(self) -> int:
+        """The number of unproposed requests; ``waiting`` also counts the selected ones."""
         return self._fresh
 
     def __contains__(self, request: Request) -> bool:
@@ -139,6 +151,8 @@ class Mempool:
         """Add ``request``; False if its number is taken, it is stale, or the pool is full."""
         client, number = request.sender, request.number
         queue = self._queues.get(client)
+        # Only one request per number can execute, so a second would waste room. The limit per
+        # client keeps a single client from filling the whole pool.
         if queue is not None and (
             number in queue.waiting or len(queue.waiting) >= self._per_client_limit
         ):
@@ -150,6 +164,8 @@ class Mempool:
         queue.waiting[number] = request
         insort(queue.numbers, number)
         self._digests.add(request.digest)
+        # The leader's proposal can overtake the client's own message. Such a request must not
+        # become selectable, or it could be proposed twice.
         if (client, number) not in self._proposed:
             self._make_selectable(client, queue, number)
         self._oldest[client] = queue.numbers[0]
@@ -160,17 +176,21 @@ class Mempool:
         return self._fresh >= limit or self._fresh_bytes >= self._max_bytes
 
     def select(self, limit: int) -> tuple[Request, ...]:
-        """Select up to ``limit`` unproposed requests, round-robin by client. Together they fit
-        a block's bytes, unless there is only one."""
+        """Take up to ``limit`` unproposed requests for a proposal, round-robin by client. They fit
+        a block's byte limit, unless a single request exceeds it."""
         chosen: list[Request] = []
         size = 0
         while self._ready and len(chosen) < limit:
+            # Resume after the client served last, even if that was in an earlier block. Starting
+            # from the first name each time would starve the last names whenever blocks are full.
             position = bisect_right(self._ready, self._cursor)
             client = self._ready[position if position < len(self._ready) else 0]
             queue = self._queues[client]
             number = queue.fresh[0]
             request = queue.waiting[number]
             size += self._size_of(request)
+            # The first request is taken whatever its size. Otherwise an oversized request would
+            # block the rotation for ever.
             if size > self._max_bytes and chosen:
                 break
             self._make_unselectable(client, queue, number)
@@ -179,24 +199,24 @@ class Mempool:
         return tuple(chosen)
 
     def pass_turn(self, client: NodeId) -> None:
-        """Go on after a client whose request was executed without entering the pool."""
+        """Move the round-robin past a client whose request was executed without being pooled."""
         self._cursor = client
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
-        """Return each client's oldest unproposed request, and more while the total fits ``limit``
-        requests and the size of one block. None is marked as selected."""
+        """Return unproposed requests without selecting them: the oldest of every client, and then
+        more, round-robin, while the total fits ``limit`` requests and one block's bytes."""
         queues = [self._queues[client] for client in self._ready]
         chosen = [queue.waiting[queue.fresh[0]] for queue in queues]
         size = sum(map(self._size_of, chosen))
-        turn = 1
-        while queues := [queue for queue in queues if len(queue.fresh) > turn]:
+        depth = 1
+        while queues := [queue for queue in queues if len(queue.fresh) > depth]:
             for queue in queues:
-                request = queue.waiting[queue.fresh[turn]]
+                request = queue.waiting[queue.fresh[depth]]
                 size += self._size_of(request)
                 if len(chosen) >= limit or size > self._max_bytes:
                     return tuple(chosen)
                 chosen.append(request)
-            turn += 1
+            depth += 1
         return tuple(chosen)
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
@@ -205,6 +225,9 @@ class Mempool:
             client, number = request.sender, request.number
             queue = self._queues.get(client)
             if queue is None or number not in queue.waiting:
+                # Remember the number in case the request arrives later. The set is bounded because
+                # a Byzantine leader can propose any number of requests. A used number is left out,
+                # since ``add`` refuses its request anyway.
                 if len(self._proposed) < self._proposed_limit and not self._is_used(client, number):
                     self._proposed.add((client, number))
             elif _contains(queue.fresh, number):
@@ -212,6 +235,8 @@ class Mempool:
 
     def release_selected(self) -> None:
         """Make all waiting requests selectable again, at the start of a view (rule 18)."""
+        # The old leader's proposals may never be decided. If their requests stayed selected, no
+        # later leader would propose them.
         self._proposed.clear()
         for client, queue in self._queues.items():
             if len(queue.fresh) < len(queue.numbers):
@@ -221,42 +246,53 @@ class Mempool:
                 queue.fresh = queue.numbers.copy()
         if self._counts_bytes:
             queues = self._queues.values()
-            self._fresh_bytes = sum(it.wire_size for q in queues for it in q.waiting.values())
+            self._fresh_bytes = sum(
+                request.wire_size for queue in queues for request in queue.waiting.values()
+            )
 
     def remove(self, requests: tuple[Request, ...]) -> None:
-        """Remove executed requests, and others whose numbers they used up. A failed forgery in a
-        client's name leaves the client's own request waiting."""
+        """Remove the ``requests`` of an executed block, and the waiting ones that they made
+        useless."""
         for request in requests:
             client, number = request.sender, request.number
             self._proposed.discard((client, number))
             queue = self._queues.get(client)
-            held = None if queue is None else queue.waiting.get(number)
-            if queue is None or held is None:
+            pooled = None if queue is None else queue.waiting.get(number)
+            if queue is None or pooled is None:
                 continue
-            if held.digest == request.digest or not self._usable(held):
-                self._drop(client, queue, held)
+            # Either this very request was executed, or another one has used up its number.
+            if pooled.digest == request.digest or not self._usable(pooled):
+                self._drop(client, queue, pooled)
             elif not _contains(queue.fresh, number):
+                # The block had another request with this number, which failed without using the
+                # number up, as a forgery does. The client's own request must get its turn, or a
+                # Byzantine leader could cancel a payment by forging one.
                 self._make_selectable(client, queue, number)
         if self._queues:
+            # Executing a request may advance its sender's window of numbers, or replace its key.
+            # (The dict removes duplicates in a fixed order, which a set would not.)
             for client in {request.sender: None for request in requests}:
                 self._drop_unusable(client)
 
     def drop_stale(self) -> None:
         """Drop the requests that the ledger can no longer execute."""
-        self._proposed = {it for it in self._proposed if not self._is_used(*it)}
+        self._proposed = {key for key in self._proposed if not self._is_used(*key)}
         for queue in list(self._queues.values()):
-            for held in list(queue.waiting.values()):
-                if not self._acceptable(held):
-                    self._drop(held.sender, queue, held)
+            for pooled in list(queue.waiting.values()):
+                if not self._acceptable(pooled):
+                    self._drop(pooled.sender, queue, pooled)
 
     def _drop_unusable(self, client: NodeId) -> None:
-        """Drop a client's oldest requests that fell below its window or use a replaced key."""
+        """Drop a client's oldest requests for as long as the ledger would refuse them: their
+        numbers are too old, or their key was replaced."""
         queue = self._queues.get(client)
         while queue and queue.numbers and not self._acceptable(queue.waiting[queue.numbers[0]]):
             self._drop(client, queue, queue.waiting[queue.numbers[0]])
 
     def oldest(self) -> Mapping[NodeId, int]:
         """Each client's lowest waiting request number (rule 18), as a live, read-only view."""
+        # The replica keeps a deadline for each of these requests, and starts a view change if one
+        # is missed. That is how a leader that ignores a single client gets replaced.
         return MappingProxyType(self._oldest)
 
     def newest(self) -> dict[NodeId, int]:
@@ -264,6 +300,7 @@ class Mempool:
         return {client: queue.numbers[-1] for client, queue in self._queues.items()}
 
     def _usable(self, held: Request) -> bool:
+        """Whether a pooled request can still execute; False if there is no ledger to ask."""
         return self._acceptable is not _anything and self._acceptable(held)
 
     def _make_selectable(self, client: NodeId, queue: _Queue, number: int) -> None:

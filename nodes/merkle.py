@@ -1,8 +1,10 @@
 """Merkle trees of RFC 9162 section 2.1: roots and inclusion proofs.
 
-Leaves are byte strings; ``root``, the proofs and the verifiers hash them as the RFC says: a
-leaf as SHA-256(0x00 || leaf), a node as SHA-256(0x01 || left || right), and the tree of
-nothing as SHA-256 of nothing. The prefixes keep a node from passing for a leaf.
+A block's header commits to its transactions and receipts through such roots, so one receipt can be
+proven without the others.
+
+A leaf is hashed as SHA-256(0x00 || leaf), an inner node as SHA-256(0x01 || left || right), and the
+empty tree as SHA-256 of no bytes. The prefixes keep an inner node from passing for a leaf.
 """
 
 from __future__ import annotations
@@ -75,6 +77,7 @@ def verify_inclusion(
     """Whether ``leaf`` is at ``index`` in the tree of ``size`` leaves (RFC 9162, 2.1.3.2)."""
     if not 0 <= index < size or any(len(item) != DIGEST_SIZE for item in proof):
         return False
+    # ``position`` is the current node's index within its level, and ``last`` that level's last.
     position, last = index, size - 1
     value = leaf_hash(leaf)
     for sibling in proof:
@@ -82,6 +85,7 @@ def verify_inclusion(
             return False
         if position & 1 or position == last:
             value = node_hash(sibling, value)
+            # A last node without a right sibling was promoted unchanged: skip those levels.
             while not position & 1 and position:
                 position >>= 1
                 last >>= 1

@@ -1,14 +1,16 @@
-"""A light observer: follows a chain without executing it, and accepts only what is proven (PBFT
-rule 29).
+"""A light observer: a node that follows a chain without executing it, and accepts only what is
+proven (PBFT rule 29).
 
 It starts from the genesis committee or from a trusted checkpoint, which must be recent because old
-keys may have leaked. STATE-PROOFs lead through the committees to the newest stable checkpoint. That
-names a header, which links by hash to the last verified one, and whose roots prove receipts and
-balances. COMMITs are not used: they prove an order, not results.
+keys may have leaked. A STATE-PROOF message proves each change of the committee, up to the newest
+stable checkpoint. The checkpoint names a block header, which links by hash to the last verified one
+(the *anchor*), and whose roots prove receipts and balances. COMMITs are not used: they prove an
+order, not results.
 
-It queries one validator at a time. Responses are self-certifying, so one honest validator suffices.
-Validators that stay silent or sign invalid responses are skipped. If the whole committee fails, the
-rest of the directory is asked for its successor. ``observer_round`` collects the responses.
+The observer queries one validator at a time. Responses carry their own proofs, so one honest
+validator suffices. Validators that stay silent or sign invalid responses are skipped. If the whole
+committee fails, the other nodes are asked whether it has been replaced. The work for one new
+checkpoint is a *round*; see ``observer_round``.
 
     resting ── poll ──> committees ── a newer checkpoint ──> headers ──> balances ──> receipts
        ^                    │ no news                           │ unavailable             │
@@ -57,6 +59,7 @@ MAX_ASSETS: Final = 64
 MAX_STATES: Final = 128
 """Maximum number of states read from one STATE-PROOF."""
 _SENT: Final = " sent "
+"""Separates the node's name from its offence in the text of a ``liar-caught`` milestone."""
 
 
 def blamed(cause: str) -> NodeId:
@@ -134,8 +137,8 @@ class Observer:
         max_age_us: int = MAX_AGE_US,
         directory: Collection[NodeId] = (),
     ) -> None:
-        """``committee`` is that of genesis; with ``trusted`` it is not used. ``directory``: every
-        node that keeps the ledger.
+        """Start from ``trusted`` if it is given, else from ``committee``, the genesis committee.
+        ``directory`` lists every node that keeps the ledger.
 
         Raises ``ConfigurationError`` if the trusted checkpoint doesn't name its header.
         """
@@ -166,7 +169,7 @@ class Observer:
         self._directory: Final = directory
         self._now_us = 0
         self._polled_us: dict[int, int] = {}
-        """When a poll last began with each member."""
+        """The time of the last poll that began with each member, by position in the committee."""
         self._cycle_us = 0
         """The duration of the last full cycle of polls through the members; 0 if unknown."""
         self._out: list[Effect] = []
@@ -201,14 +204,14 @@ class Observer:
 
     def idle(self, _now_us: int) -> Idle | None:
         """Describe the observer's periodic polling, so that the simulator can skip idle time."""
-        n, made_us = self.committee.n, self._anchor.time_us
+        n, block_time_us = self.committee.n, self._anchor.time_us
         longest_us = n * (self._poll_us + 2 * (n + len(self._directory)) * self._answer_us)
         if self._round is not None or not 0 < self._cycle_us <= longest_us:
             return None
         return Idle(
             state=(self.height, self.committee.epoch, len(self.roster.byzantine)),
             timers=dict.fromkeys((POLL, ANSWER), self._cycle_us),
-            until_us=None if made_us is None else made_us + self._max_age_us,
+            until_us=None if block_time_us is None else block_time_us + self._max_age_us,
         )
 
     def skip(self, skip: Skip) -> None:
@@ -237,8 +240,8 @@ class Observer:
 
     def _is_too_old(self) -> bool:
         """Whether the last verified block is too old to be trusted; false at genesis (rule 29)."""
-        made_us = self._anchor.time_us
-        return made_us is not None and self._now_us - made_us > self._max_age_us
+        block_time_us = self._anchor.time_us
+        return block_time_us is not None and self._now_us - block_time_us > self._max_age_us
 
     def _stop(self, why: str) -> None:
         self.phase, self._round, self._question = Phase.STOPPED, None, None
@@ -289,6 +292,7 @@ class Observer:
         if self.roster.tries < self.committee.n + len(self._non_members):
             self._ask()
             return
+        # A weak quorum (f + 1) includes an honest validator, so the data really was pruned.
         is_pruned = self.roster.declines >= self.committee.weak_quorum
         self.roster.tries = self.roster.declines = 0
         round_ = self._round
@@ -319,9 +323,9 @@ class Observer:
         keys = []
         if message.sender in self.committee:
             keys.append(self.committee.public_key(message.sender))
-        then = self._configurations.of_epoch(message.epoch)
-        if then is not None and message.sender in then:
-            keys.append(then.public_key(message.sender))
+        epoch_committee = self._configurations.of_epoch(message.epoch)
+        if epoch_committee is not None and message.sender in epoch_committee:
+            keys.append(epoch_committee.public_key(message.sender))
         for key in dict.fromkeys(keys):
             self._verifications += 1
             if self._verify(key, message.signing_bytes, message.signature):  # type: ignore[attr-defined]
@@ -365,7 +369,7 @@ class Observer:
                 continue
             committee = self._configurations.at(certified.sequence)
             if any(vote.epoch > committee.epoch for vote in certified.proof):
-                break  # of a committee that isn't proven here yet
+                break  # signed by a later committee, which is not proven here yet
             if not self._is_certified(certified, committee):
                 self._blame(proof, "a state that no quorum of its epoch signed")
                 return
@@ -373,7 +377,7 @@ class Observer:
                 self._follow(certified)
             newest = certified
         if newest is None and self.roster.tries >= self.committee.n:
-            self._reject()  # it knows no more than this observer; others may
+            self._reject()  # this non-member has no news, but another one may
             return
         self._answered()
         if newest is None:
@@ -389,6 +393,7 @@ class Observer:
         return self._configurations.is_valid(certified)
 
     def _follow(self, certified: CertifiedState) -> None:
+        """Report that a new committee has been proven."""
         state = certified.state
         self.roster.byzantine.clear()  # a new committee starts unblamed
         cause = f"epoch {state.epoch}: {', '.join(state.committee.ids)}"
@@ -425,6 +430,7 @@ class Observer:
             self._judge(answer, why)
 
     def _judge(self, answer: Message, why: str) -> None:
+        """Blame the sender if ``why`` gives a reason to reject its answer; otherwise go on."""
         if why:
             self._blame(answer, why)
         else:

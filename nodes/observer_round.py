@@ -1,8 +1,9 @@
-"""One step of a light observer, from its last verified block to a newer certified one.
+"""A light observer's *round*: the step from its last verified block to a newer certified one.
 
-A round collects the headers in between, then the final balances, then the receipts. Each ``add``
-method accepts a response or returns the reason for rejecting it. Results count only once the round
-is complete.
+A light observer (``nodes.observer``) doesn't execute blocks; it asks validators for proofs about
+the accounts and parties that it watches, its *subjects*. A round collects the headers, newest
+first, then the final balances, then the receipts. Each ``add`` method accepts a response or returns
+the reason for rejecting it. Results count only once the round is complete.
 
 Receipts are complete if the old balance plus their postings equals the new balance. Receipts
 without a net effect can therefore be withheld from an observer, but never altered.
@@ -137,22 +138,22 @@ class Round:
     def add_receipts(self, answer: ReceiptProof) -> str:
         """Verify and store receipts of a watched account or party; return why not, if rejected."""
         subject = self.unread[0]
-        found: list[Receipt] = []
-        place = (self.from_block, -1)
+        verified: list[Receipt] = []
+        previous = (self.from_block, -1)
         for evidence in answer.receipts:
             header = self.headers.get(evidence.height)
             if header is None or evidence.height > answer.through:
                 return "a receipt of a block that wasn't asked for"
-            if (evidence.height, evidence.leaf) <= place:
+            if (evidence.height, evidence.leaf) <= previous:
                 return "receipts out of order"
-            place = evidence.height, evidence.leaf
+            previous = evidence.height, evidence.leaf
             proven = receipt_under(header, evidence)
             if proven is None:
                 return "a receipt that isn't under its block's roots"
             if not concerns(proven, subject):
                 return f"a receipt that doesn't concern {subject}"
-            found.append(proven)
-        self.receipts.setdefault(subject, []).extend(found)
+            verified.append(proven)
+        self.receipts.setdefault(subject, []).extend(verified)
         self.readers.append(answer.sender)
         self.read = answer.through
         if self.read < self.target.sequence:
@@ -175,6 +176,7 @@ class Round:
 
     def _adds_up(self, account: str) -> bool:
         """Whether the account's receipts explain the change in its balances during this round."""
+        # The receipts of skipped blocks are unknown, so the sums can't be checked.
         if self.skipped:
             return True
         for (name, asset), after in self.balances.items():

@@ -1,8 +1,9 @@
 """Serves headers, receipts and balances with their proofs to light observers.
 
-Responses are self-certifying (PBFT rule 29), so configured observers may query unsigned. Responses
-are limited in rate and size (rule 32). An observer leases the checkpoint that it verifies, so that
-its balances and the blocks retained with it outlast the observer's round.
+A light observer follows the chain without executing it. Responses carry their own proofs (PBFT rule
+29), so configured observers may query unsigned. Responses are limited in rate and size (rule 32).
+Each query gives the observer a *lease* on the checkpoint that it verifies: for a while, the
+validator doesn't prune that checkpoint's balances and blocks.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ from nodes.state_tree import StateTree
 QUESTIONS: Final[tuple[type[Message], ...]] = (FetchHeaders, FetchReceipts, FetchBalance)
 """The query types that only light observers send."""
 QUESTIONS_PER_INTERVAL: Final = 64
-"""The maximum number of responses per observer and half status interval."""
+"""The maximum number of responses to one observer within a ``ProofServer``'s ``interval_us``."""
 MAX_HEADERS: Final = 64
 """Maximum number of headers returned, or blocks searched for receipts, per response."""
 MAX_RECEIPTS: Final = 64
@@ -86,7 +87,7 @@ class ProofServer:
             del self._trees[height]
 
     def settle(self, now_us: int) -> tuple[Sequence, ...]:
-        """Record and return the checkpoints that observers still use, when a new one is stable."""
+        """At a new stable checkpoint, record and return the heights that observers still lease."""
         self.leased = self.leases.heights(now_us)
         return self.leased
 
@@ -94,8 +95,8 @@ class ProofServer:
         """Whether a query comes from a configured observer of this chain, within its rate limit."""
         if question.sender not in self._observers or question.chain != self._chain:
             return False
-        what = (question.TYPE, question.epoch, question.body())
-        return self._answers.allow(question.sender, what, now_us, QUESTIONS_PER_INTERVAL)
+        query_key = (question.TYPE, question.epoch, question.body())
+        return self._answers.allow(question.sender, query_key, now_us, QUESTIONS_PER_INTERVAL)
 
     def answer(self, question: Message, epoch: int, now_us: int) -> Message | None:
         """Build the unsigned response to a query, or None if the query is refused.
@@ -122,17 +123,17 @@ class ProofServer:
     def _receipts(self, epoch: int, question: FetchReceipts) -> Message:
         last = min(question.last, question.first + MAX_HEADERS - 1)
         through = question.first - 1
-        found: list[ReceiptEvidence] = []
+        receipts: list[ReceiptEvidence] = []
         for block in self._between(question.first, last):
             if block.header.height != through + 1:
-                break  # the beginning is gone from the store
+                break  # the first blocks of the range were pruned
             evidence = evidence_of(block, question.subject)
-            if found and len(found) + len(evidence) > MAX_RECEIPTS:
+            if receipts and len(receipts) + len(evidence) > MAX_RECEIPTS:
                 break
-            found.extend(evidence)
+            receipts.extend(evidence)
             through += 1
         head = (self._chain, epoch, self._id, question.first, through, question.subject)
-        return ReceiptProof(*head, tuple(found))
+        return ReceiptProof(*head, tuple(receipts))
 
     def _balance(self, epoch: int, question: FetchBalance) -> Message:
         tree = self._trees.get(question.sequence, StateTree())

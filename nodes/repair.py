@@ -1,11 +1,13 @@
-"""Repairs the disk of a validator that ran an earlier release while the rules were upgraded.
+"""Repairs the disk of a validator that ran an earlier release while the ledger's rules were
+upgraded.
 
 Releases up to 0.4.0 refuse an upgrade that they don't know as malformed, and go on under the old
 rules. The order of their batches is still right, because votes cover batches and not results. So
 the validator executes its stored batches again, replaces the blocks, and corrects its vote log.
 
-A node that missed an upgrade logs ``blocks-repaired``. If it had stopped voting at a checkpoint, it
-votes again (``voting-resumed``); this needs its ``trace/``.
+A node that missed an upgrade logs ``blocks-repaired``. It may also be *muted*: it stopped voting
+when its state differed from a checkpoint. It then votes again (``voting-resumed``), provided that
+its ``trace/`` folder shows that an earlier release muted it.
 """
 
 from __future__ import annotations
@@ -56,10 +58,12 @@ class Repair:
         if any(isinstance(record, MutedRecord) for record in log):
             self.votes_again = self._is_muted_by_earlier_release
             return tuple(r for r in log if not (self.votes_again and isinstance(r, MutedRecord)))
-        right = {block.sequence: block.state for block in blocks}
+        right_states = {block.sequence: block.state for block in blocks}
 
         def is_wrong(vote: Checkpoint) -> bool:
-            return vote.sequence in right and right[vote.sequence].digest != vote.digest
+            return (
+                vote.sequence in right_states and right_states[vote.sequence].digest != vote.digest
+            )
 
         return tuple(
             r for r in log if not (isinstance(r, CheckpointRecord) and is_wrong(r.checkpoint))

@@ -1,4 +1,9 @@
-"""Answers clients and observers from executed blocks, before a message reaches the replica."""
+"""Builds a validator's replies to clients, and its proofs for light observers.
+
+The validator offers each incoming message to the ``Responder`` before the consensus replica sees
+it. A repeated request or a query for a proof is answered from the executed blocks, without
+consensus. "Rule N" refers to the numbered rules of PBFT.
+"""
 
 from __future__ import annotations
 
@@ -55,8 +60,8 @@ class Responder:
         self._replica: Final = replica
         self._before_replying: Final = getattr(replica, "before_replying", lambda reply: reply)
         self._ledger: Final = ledger
-        held = (environment.signer, environment.next_signer, *environment.later_signers)
-        self.signers: Final = tuple(signer for signer in held if signer is not None)
+        keys = (environment.signer, environment.next_signer, *environment.later_signers)
+        self.signers: Final = tuple(signer for signer in keys if signer is not None)
         half_interval_us = environment.parameters.status_interval_us // 2
         self.proofs: Final = ProofServer(
             self._id, self._chain, environment.observers, half_interval_us, blocks, self._limits
@@ -89,9 +94,13 @@ class Responder:
             return []
         if not self._customers.answers(request.sender):
             return []
-        sent = self._replies.get(request.digest)
-        if sent and sent.result == result and sent.epoch == self._replica.committee.epoch:
-            return [Send(request.sender, self._as_sent(sent))]
+        earlier_reply = self._replies.get(request.digest)
+        if (
+            earlier_reply
+            and earlier_reply.result == result
+            and earlier_reply.epoch == self._replica.committee.epoch
+        ):
+            return [Send(request.sender, self._as_sent(earlier_reply))]
         payload = request.signing_bytes
         if not self._verify(request.public_key, payload, request.signature):
             self._reject("bad-signature")
@@ -104,6 +113,8 @@ class Responder:
         if question.chain != self._chain:
             return []
         to, verifications = question.reply_to, 1
+        # An unsigned query must name a configured observer, and the answer goes only to that
+        # observer, whatever ``reply_to`` says.
         if not question.signature:
             if not self.proofs.may_ask(question, now_us):
                 return []
@@ -112,9 +123,9 @@ class Responder:
             return []
         elif not self._verify(party.public_key, question.signing_bytes, question.signature):
             return [Compute(verifications=1)]
-        what = (question.epoch, to)
+        query_key = (question.epoch, to)
         limit = PROOFS_PER_PARTY
-        if question.signature and not self._proven.allow(question.sender, what, now_us, limit):
+        if question.signature and not self._proven.allow(question.sender, query_key, now_us, limit):
             return [Compute(verifications=verifications)]
         states = self._replica.states_since(question.epoch)
         if not states:
@@ -134,13 +145,13 @@ class Responder:
 
     def replies(self, requests: Items[Request], results: Items[bytes | None]) -> list[Effect]:
         """A REPLY to the client of each request that has a result, if this node answers it."""
-        epoch, view, member = self._replica.committee.epoch, self._replica.view, self._signer
+        epoch, view, member_signer = self._replica.committee.epoch, self._replica.view, self._signer
         customers = self._customers
         replies: list[Effect] = []
         for request, result in zip(requests, results, strict=True):
             if result is not None and customers.answers(request.sender):
                 to, number = request.sender, request.number
-                signer = member
+                signer = member_signer
                 if signer is None and to in customers.served:  # a full observer is its entry node
                     signer = self.signers[-1]
                 reply = Reply(
@@ -155,7 +166,8 @@ class Responder:
         return replies
 
     def _as_sent(self, reply: Reply) -> Reply:
-        """Apply the replica's hook, also to a repeated reply, and sign what it has changed."""
+        """Pass a reply through the replica's optional hook ``before_replying``, and sign it again
+        if the hook changed it."""
         changed = rewritten(reply, self._before_replying, "before_replying")
         if changed is reply or not reply.signature:
             return changed
@@ -168,6 +180,7 @@ class Responder:
 
     @property
     def _signer(self) -> Signer | None:
+        """The key under which this node is in the current committee; None for a non-member."""
         committee = self._replica.committee
         for signer in self.signers:
             if committee.holds(self._id, signer.public_key):

@@ -1,12 +1,13 @@
-"""Retains checkpoint states for peers to fetch, and assembles a fetched one (rule 22).
+"""Retains checkpoint states for lagging peers to fetch, and assembles a fetched one (PBFT rule 22).
 
-A snapshot is two immutable trees, the state's and the reply table's, and the header that commits
-to the first; it shares with the ones before it all that didn't change. The paths of its pieces:
+A snapshot has two immutable hash trees, the ledger's state and its reply table (the used request
+numbers), and the block's header. Snapshots share all unchanged subtrees, so they are cheap to keep.
+A snapshot is transferred in *pieces*, each named by a path:
 
     ""              the CheckpointState, whose digest CHECKPOINTs carry
-    header          the block header that it names by hash; it names the state's root
-    state/PREFIX    the subtree of the state at those digits (``nodes.tree_pieces``)
-    replies/PREFIX  of the reply table, whose root the CheckpointState names
+    header          the block header, which contains the state's root
+    state/PREFIX    the subtree of the state under a hexadecimal prefix (``nodes.tree_pieces``)
+    replies/PREFIX  a subtree of the reply table, whose root is in the CheckpointState
 """
 
 from __future__ import annotations
@@ -86,8 +87,8 @@ class Snapshots:
             del self._held[sequence]
 
     def get(self, sequence: Sequence) -> Snapshot | None:
-        found: Snapshot | None = self._held.get(sequence)
-        return found
+        snapshot: Snapshot | None = self._held.get(sequence)
+        return snapshot
 
     def settle(self, sequence: Sequence, leased: tuple[Sequence, ...] = ()) -> None:
         """Mark ``sequence`` as stable and drop snapshots older than the previous stable one.
@@ -102,9 +103,11 @@ class Snapshots:
 
     @property
     def oldest(self) -> Sequence:
+        """The height of the oldest retained snapshot; 0 if there is none."""
         return next(iter(self._held), 0)
 
     def piece(self, sequence: Sequence, path: str) -> bytes | None:
+        """Encode the piece at ``path`` of the snapshot at ``sequence``; None if there is none."""
         snapshot = self.get(sequence)
         if snapshot is None:
             return None
@@ -120,6 +123,7 @@ class Snapshots:
     # -- fetching -----------------------------------------------------------------------
 
     def aim(self, state: CheckpointState) -> None:
+        """Begin to fetch ``state``, reusing the pieces of any unfinished transfer."""
         if self._entries is not None:
             self._earlier = self._entries
         before, self._replies = self._replies, Puzzle(state.reply_root, *self._local_trees(1))
@@ -129,6 +133,7 @@ class Snapshots:
         self._header = self._entries = None
 
     def _local_trees(self, which: int) -> list[StateTree]:
+        """The local trees whose subtrees need no fetching: 0 for states, 1 for reply tables."""
         return [self._own()[which], *(held.trees[which] for held in self._held.values())]
 
     def missing(self) -> Iterator[str]:
@@ -141,6 +146,7 @@ class Snapshots:
             yield from (REPLIES + prefix for prefix in self._replies.missing)
 
     def add(self, path: str, piece: bytes) -> bool:
+        """Add a fetched piece; False if it is wrong or not needed."""
         if path == HEADER:
             return self._add_header(piece)
         if path.startswith(STATE) and self._entries is not None:
@@ -162,6 +168,7 @@ class Snapshots:
         return True
 
     def take(self) -> Snapshot:
+        """Return the completely fetched snapshot, and end the transfer."""
         assert self._target is not None
         assert self._header is not None
         assert self._entries is not None
@@ -172,5 +179,6 @@ class Snapshots:
         return snapshot
 
     def release(self) -> None:
+        """Forget the transfer in progress."""
         self._target = self._header = None
         self._entries = self._replies = self._earlier = None

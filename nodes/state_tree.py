@@ -1,13 +1,15 @@
-"""An authenticated map: a 16-ary hash trie of immutable nodes, with proofs for single keys.
+"""The hash tree of the ledger's state: an immutable 16-ary trie, with proofs for single keys.
 
-A key's path is the SHA-256 of the key in hexadecimal; a leaf sits at the first depth where its
-path is alone, so the shape, and with it the root, depends on the contents only and never on
-the order in which they came. ``update`` takes all changes of a block at once: each node above
-a change is rebuilt and hashed once, everything else is shared with the tree before.
+Validators compare states by the tree's root, and observers verify one balance against it.
 
-Hashes: leaf SHA-256(0x00 || path || SHA-256(value)); branch SHA-256(0x01 || bitmap || hashes of
-the children that exist), where bit i of the big-endian 16-bit bitmap stands for child i; the
-empty tree is 32 zero bytes. Leaves with one path can't occur short of a SHA-256 collision.
+A key's *path* is its SHA-256 in hexadecimal. A leaf sits at the first depth where no other key
+shares its path, so the root depends only on the contents, never on the order of insertion.
+``update`` takes all changes of a block at once: each node above a change is rebuilt and hashed
+once, and all other nodes are shared with the previous tree.
+
+Hashes: leaf SHA-256(0x00 || path || SHA-256(value)); branch SHA-256(0x01 || bitmap || hashes of the
+children that exist), where bit i of the big-endian 16-bit bitmap stands for child i; the empty tree
+is 32 zero bytes. Two leaves share a path only if SHA-256 collides.
 """
 
 from __future__ import annotations
@@ -56,6 +58,7 @@ class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):
     def child(self, position: int) -> Node | None:
         """The child at a position from 0 to 15; None if there is none."""
         bitmap, bit = self.bitmap, 1 << position
+        # Only existing children are stored, so a child's index is the count of set bits below it.
         return self.children[(bitmap & (bit - 1)).bit_count()] if bitmap & bit else None
 
 
@@ -64,6 +67,7 @@ Leaf: TypeAlias = tuple[bytes, bytes]
 Node: TypeAlias = Leaf | Branch
 _Entry: TypeAlias = tuple[bytes, bytes | None]
 _Change: TypeAlias = tuple[str, Leaf | None]
+"""A key's path, and its new leaf or None to remove the key."""
 
 
 def hash_of(node: Node) -> Digest:
@@ -161,11 +165,13 @@ class StateTree:
         levels: list[Level] = []
         node = self.top
         while isinstance(node, Branch):
-            own = _POSITION[path[len(levels)]]
+            position = _POSITION[path[len(levels)]]
             positions = positions_of(node.bitmap)
-            others = (it for at, it in zip(positions, node.hashes, strict=True) if at != own)
+            others = (
+                hash_ for at, hash_ in zip(positions, node.hashes, strict=True) if at != position
+            )
             levels.append(Level(node.bitmap, tuple(others)))
-            node = node.child(own)
+            node = node.child(position)
         neighbour = None
         if node is not None and node[0] != key:
             neighbour = (path_of(node[0]), sha256(node[1]).digest())
@@ -204,6 +210,7 @@ def _collect(before: Node | None, after: Node | None, changes: list[_Entry]) -> 
     if isinstance(before, Branch) and isinstance(after, Branch):
         olds: Sequence[Node | None] = before.children
         news: Sequence[Node | None] = after.children
+        # Equal first bytes mean equal bitmaps, in which case the children pair up as they are.
         if not before.hashed.startswith(after.hashed[:_HASHES_START]):
             olds, news = _aligned(before, after)
         elif before.hashed == after.hashed:
@@ -217,9 +224,9 @@ def _collect(before: Node | None, after: Node | None, changes: list[_Entry]) -> 
         if before is not None and (after is None or before[0] != after[0]):
             changes.append((before[0], None))
     else:
-        kept = dict(leaves_of(before))
-        changes += [leaf for leaf in leaves_of(after) if kept.pop(leaf[0], None) != leaf[1]]
-        changes += [(key, None) for key in kept]
+        old_values = dict(leaves_of(before))
+        changes += [leaf for leaf in leaves_of(after) if old_values.pop(leaf[0], None) != leaf[1]]
+        changes += [(key, None) for key in old_values]
 
 
 def _aligned(before: Branch, after: Branch) -> tuple[list[Node | None], list[Node | None]]:
@@ -229,8 +236,9 @@ def _aligned(before: Branch, after: Branch) -> tuple[list[Node | None], list[Nod
     news: list[Node | None] = list(after.children)
     unpaired = had ^ has
     while unpaired:
-        bit = unpaired & -unpaired
-        (olds if has & bit else news).insert(((had | has) & (bit - 1)).bit_count(), None)
+        bit = unpaired & -unpaired  # the lowest set bit
+        lacking = olds if has & bit else news
+        lacking.insert(((had | has) & (bit - 1)).bit_count(), None)
         unpaired ^= bit
     return olds, news
 
@@ -248,6 +256,8 @@ def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
         else:
             child = _merge(before, items[start:end], depth + 1)
         at = _HASHES_START + index * DIGEST_SIZE
+        # These slices cover the old child if there was one, and are empty otherwise. So each
+        # assignment replaces, inserts or deletes.
         hashed[at : at + had * DIGEST_SIZE] = b"" if child is None else hash_of(child)
         children[index : index + had] = () if child is None else (child,)
         bitmap = bitmap & ~bit if child is None else bitmap | bit
@@ -290,8 +300,8 @@ def _folded(children: list[Node], hashed: bytes) -> Node | None:
 def _with_leaf(leaf: Leaf | None, items: list[_Change]) -> list[tuple[str, Leaf]]:
     """The sorted leaves that result from applying ``items`` to a subtree of at most one leaf."""
     leaves = [(path, item) for path, item in items if item is not None]
-    if leaf is not None and (own := path_of(leaf[0])) not in map(_PATH, items):
-        insort(leaves, (own, leaf))
+    if leaf is not None and (leaf_path := path_of(leaf[0])) not in map(_PATH, items):
+        insort(leaves, (leaf_path, leaf))
     return leaves
 
 
@@ -331,21 +341,22 @@ def verify(root: Digest, key: bytes, value: bytes | None, proof: Proof) -> bool:
     if len(proof.levels) > MAX_DEPTH:
         return False
     if value is not None:
-        here: Digest | None = hash_of((key, value))
+        subtree_hash: Digest | None = hash_of((key, value))
     elif proof.neighbour is None:
-        here = None
+        subtree_hash = None
     else:
+        # The key is absent if another key's leaf sits where its path leads.
         other, value_hash = proof.neighbour
         if not _is_path(other) or other == path or len(value_hash) != DIGEST_SIZE:
             return False
         if other[: len(proof.levels)] != path[: len(proof.levels)]:
             return False
-        here = _leaf_hash(bytes.fromhex(other), value_hash)
+        subtree_hash = _leaf_hash(bytes.fromhex(other), value_hash)
     for depth in reversed(range(len(proof.levels))):
-        here = _climb(proof.levels[depth], _POSITION[path[depth]], here)
-        if here is None:
+        subtree_hash = _climb(proof.levels[depth], _POSITION[path[depth]], subtree_hash)
+        if subtree_hash is None:
             return False
-    return (EMPTY_ROOT if here is None else here) == root
+    return (EMPTY_ROOT if subtree_hash is None else subtree_hash) == root
 
 
 def _climb(level: Level, own: int, here: Digest | None) -> Digest | None:

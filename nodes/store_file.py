@@ -2,12 +2,13 @@
 
     blocks …  full snapshot  blocks …  snapshot  blocks …  snapshot  …
 
-A snapshot is a delta to the previous one. A boot starts from the last stable snapshot and executes
-the blocks after it. At a stable checkpoint the file is compacted to a few blocks for lagging peers
-and one full snapshot, once the data written since the last compaction outweighs that cost.
+A snapshot is the state at a checkpoint, stored as a delta to the previous one. A boot starts from
+the last stable snapshot and executes the blocks after it. At a stable checkpoint the file is
+compacted to one full snapshot and a few blocks for lagging peers, but only once more has been
+appended than the last compaction wrote.
 
-Blocks and snapshots share one file, so one can't be durable without what comes before it; an
-installed state is one record, there or not there.
+Blocks and snapshots share one file, so no record is durable before those that precede it. The
+validator's consensus votes are in another file, the *vote log*.
 """
 
 from __future__ import annotations
@@ -34,6 +35,8 @@ REWRITE_AFTER: Final = 512
 
 
 Backs = Callable[[Any], Place | None]
+"""Maps a record of the vote log to the (view, sequence, digest) that it lets the validator vote
+for, or to None."""
 
 
 class SnapshotRecord(msgspec.Struct, frozen=True, tag="snapshot"):
@@ -170,13 +173,13 @@ class StoreFile:
         return start
 
     def _read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
-        place, certified, epochs = _last_stable(records, log)
+        index, certified, epochs = _last_stable(records, log)
         self._recorded = frozenset(
-            r.state.sequence for r in records[max(place, 0) :] if isinstance(r, SnapshotRecord)
+            r.state.sequence for r in records[max(index, 0) :] if isinstance(r, SnapshotRecord)
         )
         if certified is None:
             return Start(None, None, (), [], _following(records, 0))
-        snapshot = self._fold(records[: place + 1])
+        snapshot = self._fold(records[: index + 1])
         if snapshot is None:
             self._recorded = frozenset()
             blocks = _following(records, 0)
@@ -188,12 +191,12 @@ class StoreFile:
             certified,
             epochs,
             _leading(records, snapshot.header),
-            _following(records[place:], base),
+            _following(records[index:], base),
         )
 
     def leaves_out(self, sequence: Sequence_) -> bool:
-        """Whether the boot rebuilt this checkpoint's snapshot without storing it. A lost snapshot
-        is never appended behind later blocks, which a boot from it would not find."""
+        """Whether a snapshot that the boot has rebuilt must stay out of the file. That is so if
+        later blocks are stored already: a boot from the appended snapshot would not find them."""
         return sequence not in self._recorded and sequence < self._stored_height
 
     def replayed(self, snapshot: Snapshot) -> list[Effect]:
@@ -206,10 +209,10 @@ class StoreFile:
 
     def cut(self, records: Sequence[Any], first: Block) -> Effect:
         """Return the write that removes a wrong block, and all later ``records``, at boot."""
-        kept = tuple(records[: records.index(first)])
+        earlier_records = tuple(records[: records.index(first)])
         self._recorded = frozenset(n for n in self._recorded if n < first.header.height)
         self._stored_height = first.header.height - 1
-        return Compact(kept, "blocks")
+        return Compact(earlier_records, "blocks")
 
     def _fold(self, records: Sequence[Any]) -> Snapshot | None:
         """Rebuild the last snapshot from the deltas; None if the result has the wrong roots."""
@@ -228,7 +231,7 @@ class StoreFile:
 
 
 def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs) -> int:
-    """The number of leading records that are safe to use. They end at the first block whose
+    """Count the leading records that are safe to boot from. They end before the first block whose
     certificate has a vote of ``owner`` that is missing from the vote log (PBFT rule 23).
 
     A torn write may keep a block but lose its prepared certificate. No message had left by then, so
@@ -241,13 +244,13 @@ def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Ba
         if backed is not None:
             view, sequence, digest = backed
             views[sequence, digest] = max(view, views.get((sequence, digest), 0))
-    for place, record in enumerate(records):
+    for index, record in enumerate(records):
         if not isinstance(record, Block) or record.header.height <= stable:
             continue
         decided = record.certificate
-        mine = any(vote.sender == owner for vote in decided.votes)
-        if mine and views.get((decided.sequence, decided.digest), -1) < decided.view:
-            return place
+        has_own_vote = any(vote.sender == owner for vote in decided.votes)
+        if has_own_vote and views.get((decided.sequence, decided.digest), -1) < decided.view:
+            return index
     return len(records)
 
 
@@ -256,15 +259,15 @@ def _last_stable(
 ) -> tuple[int, CertifiedState | None, tuple[CertifiedState, ...]]:
     """The last stable snapshot's index (-1 if none), its proof, and past epochs' checkpoints."""
     logged = {r.certified.sequence: r.certified for r in log if isinstance(r, StableRecord)}
-    for place in range(len(records) - 1, -1, -1):
-        record = records[place]
+    for index in range(len(records) - 1, -1, -1):
+        record = records[index]
         if not isinstance(record, SnapshotRecord):
             continue
         if record.proof:
-            return place, CertifiedState(record.state, record.proof), record.epochs
+            return index, CertifiedState(record.state, record.proof), record.epochs
         known = logged.get(record.state.sequence)
         if known is not None and known.state.digest == record.state.digest:
-            return place, known, ()
+            return index, known, ()
     return -1, None, ()
 
 

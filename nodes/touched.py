@@ -1,7 +1,9 @@
-"""Counters of a fault's effects, which show whether the fault did anything.
+"""Counters that show whether an injected fault actually did anything in a run.
 
-Each component that applies a fault (link, disk, clock, Byzantine wrapper) adds to its ``Touched``.
-A Byzantine fault also keeps the ``Deeds`` of each of its validators.
+A fault may never get its chance, for example if it drops messages on an idle link. So each
+component that applies a fault (link, disk, clock, Byzantine wrapper) counts the effects in a
+``Touched``, under the labels below. For a Byzantine fault, ``Deeds`` also records how each of its
+validators misbehaved.
 """
 
 from __future__ import annotations
@@ -54,8 +56,9 @@ class Deeds(msgspec.Struct):
 
     node: str
     attacked: bool = False
-    """Whether it did what its behaviour is named for. The counts and times are then those of the
-    attack; otherwise they are those of any other messages that it changed or withheld."""
+    """Whether the validator made the attack that its behaviour is named for, such as equivocating.
+    If so, the counts and times cover only that attack; otherwise they cover any other messages that
+    it changed or withheld."""
     counts: dict[Act, int] = {}
     first_us: int | None = None
     last_us: int | None = None
@@ -65,9 +68,10 @@ class Deeds(msgspec.Struct):
     """Why it did not attack; empty if it did."""
 
     def add(self, act: Act, at_us: int, count: int = 1, *, is_attack: bool, leads: bool) -> None:
-        """Count an act at a virtual time, at which the validator ``leads`` or not."""
+        """Count an act at virtual time ``at_us``; ``leads`` says if the validator is the leader."""
         if self.attacked and not is_attack:
             return
+        # The first act of the attack itself discards the counts of earlier, incidental acts.
         if self.first_us is None or (is_attack and not self.attacked):
             self.attacked, self.counts = is_attack, {}
             self.first_us, self.began_as_leader = at_us, leads
@@ -104,7 +108,7 @@ class Touched:
         self.nodes: Final[dict[str, Deeds]] = {}
         """The deeds of each validator that the fault makes Byzantine."""
         self.virtual_us: Callable[[str, int], int] = lambda _node, local_us: local_us
-        """Converts the time of a node's current event from its clock, which may be wrong."""
+        """Converts (node, local time) to the simulator's time; a node's own clock may be wrong."""
 
     def add(self, what: str, count: int = 1) -> None:
         """Add ``count`` to the fault's counter named ``what``, such as "messages lost"."""

@@ -1,8 +1,9 @@
-"""Splits a state tree into pieces for transfer, and reassembles it (rule 22).
+"""Splits a state tree into pieces for a lagging validator, which reassembles it (PBFT rule 22).
 
-A piece is a subtree, named by its path prefix. It contains all its leaves if they fit
-``piece_bytes``, else only its children's hashes. The root determines every piece's hash, so each
-piece is verified on its own, and subtrees that exist locally are not fetched.
+A piece is a subtree, named by the hexadecimal prefix that the paths of its keys share. It contains
+all its leaves if they fit ``piece_bytes``, else only its children's hashes, and the children are
+then fetched in turn. The root determines every piece's hash, so each piece is verified on its own,
+and subtrees that exist locally are not fetched.
 """
 
 from __future__ import annotations
@@ -65,6 +66,7 @@ def cut(tree: StateTree, prefix: str, piece_bytes: int = PIECE_BYTES) -> bytes |
 
 
 def _find(tree: StateTree, prefix: str) -> Node | None:
+    """The subtree with the keys whose paths begin with ``prefix``; None if there are none."""
     node = tree.top
     for digit in prefix:
         if not isinstance(node, Branch):
@@ -91,6 +93,7 @@ class Puzzle:
         self._branches: Final[dict[Digest, Piece]] = {}
         """The received pieces that contain only child hashes, by their own hash."""
         self._found: Final[dict[Digest, Node]] = {}
+        """The complete subtrees, fetched or local, by their hash."""
         if root != EMPTY_ROOT:
             self._need("", root)
 
@@ -142,6 +145,7 @@ class Puzzle:
             self._need(prefix + DIGITS[position], child)
 
     def _need(self, prefix: str, hash_: Digest) -> None:
+        """Mark a subtree as missing, unless it was fetched already or exists locally."""
         if hash_ in self._found:
             return
         for tree in self._local_trees:
@@ -163,9 +167,9 @@ class Puzzle:
         return StateTree(self._assemble(self._root))
 
     def _assemble(self, hash_: Digest) -> Node:
-        found = self._found.get(hash_)
-        if found is not None:
-            return found
+        subtree = self._found.get(hash_)
+        if subtree is not None:
+            return subtree
         piece = self._branches[hash_]
         return branch_of(piece.bitmap, [self._assemble(child) for child in piece.children])
 

@@ -1,8 +1,18 @@
-"""A validator: one consensus replica, a mempool, the ledger and the block store.
+"""A validator: the node that joins a consensus protocol to the ledger.
 
-It routes events to the replica and consumes four of its effects: ``Deliver`` (execute a batch,
-write the block, reply to clients), ``SupplyBlocks`` (serve certified batches), ``Install`` (adopt a
-fetched state) and ``Settle`` (prune old history). All others pass through in order.
+The *replica* is the protocol's state machine (PBFT, QBFT, Raft or a user's own). It decides the
+order of batches of requests, and knows nothing about money. The validator executes those batches.
+Neither does any I/O: the *host* (the simulator or a real process) calls ``handle`` with an event,
+and carries out the returned *effects*, such as ``Persist`` and ``Send``, in their order.
+
+Four of the replica's effects are orders to the validator, and never reach the host:
+
+- ``Deliver``: execute a decided batch, write its block, and reply to the clients.
+- ``SupplyBlocks``: send decided batches to a peer that fell behind.
+- ``Install``: adopt a state that was fetched from peers.
+- ``Settle``: prune the history before a stable checkpoint (no payment is settled by this).
+
+"Rule N" refers to the numbered rules of PBFT in the documentation of ``consensus/pbft``.
 """
 
 from __future__ import annotations
@@ -71,10 +81,14 @@ class Validator:
         execute_us: int = 0,
         repair: Repair | None = None,
     ) -> None:
-        """``signers`` are the current key, then keys for later rotations (PBFT rule 27). ``memo``
+        """Build the ledger, the mempool and the replica, all at genesis.
+
+        ``signers`` are the current key, then keys for later rotations (PBFT rule 27). ``memo``
         shares execution results within the process (see ``Ledger``). ``rewrite_after`` is the block
         file's compaction threshold, and ``execute_us`` the simulated cost of a transaction.
-        ``repair`` is for a deployed validator, whose disk another release may have written."""
+        ``repair`` is given only to a deployed validator, whose disk another release may have
+        written.
+        """
         genesis, parameters = spec.genesis, spec.parameters
         self.id: Final = id_
         self.chain: Final = Chain(genesis.hash)
@@ -137,11 +151,13 @@ class Validator:
             spec.clients.reply_payload_bytes,
         )
         self._is_shipped: Final = spec.replica is not None or spec.protocol in PROTOCOLS
+        """Whether the protocol is chainsim's own, as opposed to a user's class."""
         self.count: Final = self.fast_path("count") or (lambda _message, _now_us: -1)
-        """The replica's fast path for counting votes; see ``FullProtocol.count``."""
+        """The replica's fast path for counting votes; see ``FullProtocol.count``. The default
+        returns -1, which leaves each message to ``handle``."""
 
     def discard(self) -> None:
-        """Break reference cycles; only the ledger and the chain stay usable, on their own."""
+        """Break reference cycles to free memory. Only the ledger and the chain stay usable."""
         replica, responder = self.replica, self._responder
         break_cycles(getattr(replica, "core", None), replica, responder.proofs, responder, self)
 
@@ -169,6 +185,7 @@ class Validator:
         return self.full.idle(now_us)
 
     def skip(self, skip: Skip) -> None:
+        """Tell the replica that the simulator has skipped a period of idle time."""
         self.full.skip(skip)
 
     @property
@@ -177,10 +194,13 @@ class Validator:
         return getattr(self.replica, "ignores_repeats", False)
 
     def fast_path(self, name: str) -> Any:
-        """The replica's optional member that takes votes in place of ``handle``, or None.
-        A user's class must define it itself: an inherited one would bypass its overrides."""
-        is_own = self._is_shipped or name in vars(type(self.replica))
-        return getattr(self.replica, name, None) if is_own else None
+        """Return the replica's method ``name``, which takes votes faster than ``handle``, or None.
+
+        A user's class must define the method itself: an inherited one would bypass the methods that
+        the user has overridden.
+        """
+        may_use = self._is_shipped or name in vars(type(self.replica))
+        return getattr(self.replica, name, None) if may_use else None
 
     @property
     def committee(self) -> Committee:
@@ -188,8 +208,8 @@ class Validator:
 
     @property
     def leader(self) -> NodeId:
-        named = getattr(self.replica, "elected_leader", "")
-        return named or self._declared.leader_of(self.committee, self.replica.view, self.proposer)
+        elected = getattr(self.replica, "elected_leader", "")
+        return elected or self._declared.leader_of(self.committee, self.replica.view, self.proposer)
 
     @property
     def proposer(self) -> NodeId:
@@ -205,7 +225,7 @@ class Validator:
 
     @property
     def changing(self) -> bool:
-        """Whether a change of the committee is ordered and not in force here yet."""
+        """Whether a change of the committee has been decided, but is not in force here yet."""
         return self.full.changing
 
     @property
@@ -217,21 +237,27 @@ class Validator:
         """Handle one event and return its effects, in the order in which they must happen."""
         self._event = event
         if type(event) is Receive:
-            answer = self._responder.table.get(type(event.message))
-            if answer is not None:
-                answered = answer(event.message, event.now_us)
-                if answered is not None:
-                    return answered
+            # Repeated requests and queries for proofs concern blocks that are executed already.
+            # They need no consensus, so the responder sees them first. It returns None for a new
+            # request, which the replica must order.
+            respond = self._responder.table.get(type(event.message))
+            if respond is not None:
+                response = respond(event.message, event.now_us)
+                if response is not None:
+                    return response
             elif isinstance(event.message, EntryRequest):
                 return self._enter(event.now_us, event.message)
         elif type(event) is Boot:
             return self._boot(event)
         effects = self.replica.handle(event)
+        # Most events are votes that decide no batch, so their effects go straight to the host.
         if not effects or _OWN_EFFECTS.isdisjoint(map(type, effects)):
             return effects
         return self.consume(event.now_us, effects)
 
     def _reject(self, reason: Rejection) -> None:
+        """Report the message being handled as a forgery; the replica calls this."""
+        # Clearing the event reports a message once, even if several of its parts are forged.
         event, self._event = self._event, None
         if type(event) is Receive and self.on_rejected is not None:
             is_request = isinstance(event.message, Request)
@@ -240,25 +266,27 @@ class Validator:
     # -- requests ---------------------------------------------------------------------
 
     def _enter(self, now_us: int, sent: EntryRequest) -> list[Effect]:
-        """As a client's entry node, answer its request from the ledger, or else forward it.
-
-        It goes to all members, as a client's retransmission would, because a dead or censoring
-        leader is replaced only if enough of them wait for the request.
-        """
+        """Act as a client's *entry node*, through which the client reaches the network: answer its
+        request from the ledger, or else forward the request."""
         request = sent.unwrapped()
         is_registered = self.ledger.get(PARTY, request.sender) is not None
         if not self._customers.admit(sent, is_registered=is_registered):
             return []
         if (answer := self._responder.table[Request](request, now_us)) is not None:
             return answer
+        # The request goes to all members, as a client's retransmission would, because a dead or
+        # censoring leader is replaced only if enough of them wait for the request.
         committee = self.replica.committee
         effects: list[Effect] = [Broadcast(committee.others(self.id), request)]
+        # The broadcast leaves this node out, so its own replica gets the request directly.
         if self.id in committee:
             effects += self.consume(now_us, self.replica.handle(Receive(now_us, request)))
         return effects
 
     def _acceptable(self, request: Request) -> bool:
         """Whether ``request`` has a known sender, that sender's key, and a usable number."""
+        # A valid signature proves only that the request matches the key in its envelope. Without
+        # the comparison of keys, anyone could fill a client's queue in the mempool in its name.
         party = self.ledger.get(PARTY, request.sender)
         return (
             party is not None
@@ -269,30 +297,39 @@ class Validator:
     # -- execution --------------------------------------------------------------------
 
     def consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        """Carry out the replica's effects that are meant for the validator; return the host's."""
-        done: list[Effect] = []
-        waiting = effects[::-1]  # a stack: executing one block may lead to hundreds more
+        """Carry out the effects that are orders to the validator; return the rest for the host."""
+        for_host: list[Effect] = []
+        # Each order is replaced in place by the effects that it causes, so a write stays ahead of
+        # the messages that rely on it. Executing one block may make the replica deliver hundreds
+        # more, so this uses a stack and not recursion.
+        waiting = effects[::-1]
         while waiting:
             effect = waiting.pop()
             if type(effect) in _OWN_EFFECTS:
                 waiting += self._own_effects[type(effect)](now_us, effect)[::-1]
             else:
-                done.append(effect)
-        return done
+                for_host.append(effect)
+        return for_host
 
     def _execute(self, now_us: int, order: Deliver) -> list[Effect]:
-        """Execute a decided batch. The block is persisted before any REPLY, and the snapshot before
-        the CHECKPOINT (rule 23)."""
+        """Execute a decided batch, store its block, reply to its clients and tell the replica."""
         block, outcome = self._append(order.sequence, order.batch, order.certificate)
         state = self.state_after(block)
         requests = order.batch.requests
+        # The host sends a message only once all earlier writes are durable (rule 23). The block
+        # comes before the replies, or a client could be told of a payment that this validator
+        # forgets in a crash.
         effects: list[Effect] = [BlockExecuted(block), self._file.block(block)]
         snapshot = self._keep_snapshot(state, block)
         if snapshot is not None:
+            # Likewise, the snapshot comes before the CHECKPOINT that the replica sends below. That
+            # vote vouches for a state which peers may fetch, so the state must survive a crash.
             effects.append(self._file.snapshot(snapshot))
         effects.extend(self._responder.replies(requests, outcome.results))
+        # Charge the simulated CPU for executing the requests and signing the replies.
         answered = sum(self._customers.answers(request.sender) for request in requests)
         effects.append(Compute(signatures=answered, transactions=len(requests)))
+        # The replica can't compute the resulting state itself, and needs it to vote on checkpoints.
         effects.extend(self.replica.handle(Executed(now_us, state)))
         return effects
 
@@ -300,6 +337,7 @@ class Validator:
         """At a checkpoint, retain and return a snapshot of the current state (rule 9)."""
         if state.sequence % self._interval:
             return None
+        # The trees are immutable, so a snapshot needs no copy, and later blocks can't change it.
         snapshot = Snapshot(state, block.header, self.ledger.trees)
         self.snapshots.keep(snapshot)
         self._responder.proofs.keep(snapshot.header.height, snapshot.trees[0])
@@ -317,6 +355,9 @@ class Validator:
     def state_after(self, block: Block) -> CheckpointState:
         """The checkpoint state after ``block``, which must be the last one executed."""
         configuration = self.ledger.configuration
+        # Peers vote on the digest of these fields, and a lagging peer resumes from them. Without
+        # the reply root, that peer would not know which requests were executed, and could execute a
+        # payment twice. Without the members, it would not know whose votes count.
         return CheckpointState(
             block.header.height,
             block.header.hash,
@@ -331,6 +372,7 @@ class Validator:
         """Send stored blocks, as certified batches, to a replica that fell behind (rule 17)."""
         effects: list[Effect] = []
         for block in self.chain.between(order.first, order.last):
+            # Each batch carries the votes that decided it, so the peer need not trust this sender.
             message = self._responder.signed(
                 CertifiedBatch(
                     self._genesis_hash,
@@ -350,9 +392,12 @@ class Validator:
     def _install(self, now_us: int, order: Install) -> list[Effect]:
         """Replace the local state with the fetched one, persisted atomically in one record."""
         certified = order.certified
+        # The pieces of the state were checked against the certified checkpoint as they arrived.
         snapshot = self.snapshots.take()
         effects = [
             self._adopt_snapshot(snapshot, []),
+            # The proof is in the same record as the state. In two records, a crash between them
+            # could leave a state on the disk that nothing proves.
             self._file.snapshot(snapshot, certified.proof, order.epochs),
         ]
         effects.extend(self.replica.handle(Installed(now_us, certified)))
@@ -361,7 +406,8 @@ class Validator:
     def _adopt_snapshot(
         self, snapshot: Snapshot, kept: list[Block], *, replayed: bool = False
     ) -> StateInstalled:
-        """Reset the ledger and chain to ``snapshot``; ``kept`` are blocks that end there."""
+        """Reset the ledger and the chain to ``snapshot``. ``kept`` are the blocks that lead up to
+        the snapshot, which are retained for lagging peers."""
         header = snapshot.header
         self._proposer = snapshot.state.proposer or ""
         self.ledger.install(header.height, header.time_us, *snapshot.trees)
@@ -371,22 +417,28 @@ class Validator:
         return StateInstalled(header, self.ledger.state_root, self.ledger.reply_root, replayed)
 
     def _settle(self, now_us: int, order: Settle) -> list[Effect]:
-        """Prune old blocks and snapshots at a stable checkpoint, except those that peers are
-        fetching.
+        """At a stable checkpoint, prune the old blocks and snapshots that no peer still needs.
 
-        The time of a transfer grows with the state, and so does the budget for leased blocks.
+        A peer or observer that is fetching data holds a *lease* on its height. Without leases, a
+        busy chain could prune the data before each transfer ends, and the peer would never catch
+        up.
         """
         sequence = order.certified.sequence
         effects = self._file.settle(
             order.certified, order.epochs, self.chain, self.snapshots, self._kept
         )
         self.snapshots.settle(sequence, order.leased)
-        proven = self._responder.proofs.settle(now_us)
-        needless = [height - self._kept for height in (sequence, *proven)]
+        observed = self._responder.proofs.settle(now_us)
+        # Each entry is a height up to which one user of the blocks needs none; the lowest counts.
+        prunable_up_to = [height - self._kept for height in (sequence, *observed)]
         if order.leased:
-            needless += [self.snapshots.oldest, *filter(None, order.leased)]
+            # A lease of 0 is that of a peer which has yet to choose a state. It may choose any
+            # retained snapshot, and then needs the blocks after it.
+            prunable_up_to += [self.snapshots.oldest, *filter(None, order.leased)]
+        # Leased blocks have a budget, or a peer that never finishes could exhaust the memory. The
+        # time of a transfer grows with the state, so the budget does too.
         budget = self._backlog + self.ledger.size
-        self.chain.forget_below(sequence - self._kept + 1, min(needless) + 1, budget)
+        self.chain.forget_below(sequence - self._kept + 1, min(prunable_up_to) + 1, budget)
         return effects
 
     # -- booting ------------------------------------------------------------------------
@@ -396,6 +448,7 @@ class Validator:
         Raises ``UnknownRules`` and ``ReplayDiffers``."""
         effects: list[Effect] = []
         if event.blocks or event.log:
+            # After a restart, results cached by other validators could hide a faulty recovery.
             self.ledger.stop_sharing()
         start = self._file.read(event.blocks, event.log)
         if start.snapshot is not None:
@@ -405,8 +458,13 @@ class Validator:
             effects.append(start.reset)
         blocks = []
         transactions = 0
+        # The disk has the state only at checkpoints. Execution is deterministic, so executing the
+        # later blocks again restores the rest. No replies are sent; a client that missed its reply
+        # retransmits, and is answered from the reply table.
         for stored in start.blocks:
             block, _ = self._append(stored.header.height, stored.batch, stored.certificate)
+            # The header commits to the results. If it differs, going on silently would leave this
+            # validator with other balances than those that it has reported.
             if block.header != stored.header:
                 records = event.blocks if start.reset is None else start.reset.records
                 effects.extend(self._replace(stored, block, records))
@@ -424,18 +482,22 @@ class Validator:
             log = self.repair.corrected(log, blocks)
             if len(log) < len(event.log):
                 effects.append(Compact(log))
+        # The replica boots last, because it must learn which blocks are executed already.
         boot = Boot(event.now_us, log, tuple(blocks), start.certified, start.epochs)
         effects.extend(self.consume(event.now_us, self.replica.handle(boot)))
         return effects
 
     @property
     def _is_upgraded(self) -> bool:
+        """Whether the chain has moved to a later version of the ledger's rules than its first."""
         return self.ledger.rules_version > self.ledger.genesis.rules_version
 
     def _replace(self, stored: Block, block: Block, records: tuple[Any, ...]) -> list[Effect]:
         """Return the writes that replace a block which an earlier release executed wrongly."""
+        # Only a missed upgrade of the rules explains another result; see ``nodes.repair``.
         if self.repair is None or not self._is_upgraded:
             raise ReplayDiffers(block.header.height)
+        # The first wrong block truncates the file, which also removes all later blocks.
         cut = [] if self.repair.heights else [self._file.cut(records, stored)]
         self.repair.replace(stored, block)
         return [*cut, self._file.block(block)]

@@ -1,20 +1,20 @@
-"""The format of a durable file: a write-ahead log of checksummed records (rule 25).
+"""The format of a validator's durable files: a write-ahead log of checksummed records.
 
     file   = magic, header frame, frame, frame, …
     frame  = length (4 bytes, big-endian), checksum (16 bytes), payload (``length`` bytes)
 
 A payload is the canonical MessagePack of a record. The checksum is BLAKE2b over the length, the
-frame's place in its file (the header's is 0) and the payload, keyed by whose file it is, which
-one, and its generation: so a frame that was copied or moved to another place, another file,
-another node's disk, or kept from before the log was compacted, is damage like any flipped bit.
+frame's index in its file (the header's is 0) and the payload. Its key depends on the file's owner,
+its *area* (which of the owner's files it is) and its *generation* (how often it was rewritten). So
+a frame that is misplaced, foreign or outdated counts as damage, like a flipped bit (PBFT rule 25).
 
 A file's known durable length, its ``Mark``, is stored separately in the superblock
 (``nodes.durable``). Everything below the mark must be present. Beyond it a crash leaves any prefix
 of the writes in progress: complete frames are kept, and the torn rest is truncated.
 
 A file is replaced by writing the new one beside it, syncing it and renaming it, so a crash leaves
-the old one or the new one. The new one's generation is higher than the mark says until the mark
-follows; then its own header says what must be there.
+the old one or the new one. The mark is updated afterwards. If a crash comes in between, the file's
+generation is higher than the mark's, and the file's own header says what must be present.
 
 All functions are pure and never raise, whatever the bytes.
 """
@@ -135,10 +135,10 @@ def read(
     data: bytes, owner: str, area: str, mark: Mark, decoder: msgspec.msgpack.Decoder[Any]
 ) -> Reading:
     """Decode a file's records, treating loss below ``mark`` as damage. Never raises."""
-    found = _header(data, FileId(owner, area))
-    if found is None:
+    parsed = _header(data, FileId(owner, area))
+    if parsed is None:
         return Reading(0, (), 0, "the header can't be read")
-    header, start = found
+    header, start = parsed
     records, end, why = _records(data, FileId(owner, area, header.generation), start, decoder)
     if header.generation < mark.generation:
         damage = f"generation {header.generation} lies where {mark.generation} was durable"
@@ -153,8 +153,8 @@ def read(
 
 def generation(data: bytes, owner: str, area: str) -> int:
     """The generation in a file's header; 0 if the header is unreadable."""
-    found = _header(data, FileId(owner, area))
-    return 0 if found is None else found[0].generation
+    parsed = _header(data, FileId(owner, area))
+    return 0 if parsed is None else parsed[0].generation
 
 
 def ends(data: bytes) -> list[int]:

@@ -1,4 +1,9 @@
-"""Byzantine validators: honest nodes inside a wrapper that carries out a behaviour."""
+"""Byzantine validators: honest nodes inside a wrapper that makes them misbehave.
+
+A *behaviour* is one kind of attack, such as staying silent or signing conflicting votes. It filters
+what the honest node receives and rewrites what it sends. Its *traits* are class attributes that
+describe it. A scenario names a behaviour from ``BEHAVIOURS``, or a user's own class.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +19,13 @@ from nodes.node import Node
 
 
 def is_users(name: str) -> bool:
-    """Whether the name of a behaviour is a user's ``module:Class``."""
+    """Whether ``name`` refers to a user's own attack, which is written ``module:Class``."""
     return ":" in name
 
 
 def traits_of(name: str) -> type[Behaviour]:
-    """The class that declares the traits of the behaviour ``name``; an unknown one has the
-    defaults. Nothing is imported, so the name may come from a stored run."""
+    """The class that declares the traits of the behaviour ``name``, or the base class if the name
+    is unknown. No user's code is imported, so the name may come from a stored run."""
     return UsersBehaviour if is_users(name) else BEHAVIOURS.get(name, Behaviour)
 
 

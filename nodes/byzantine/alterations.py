@@ -1,4 +1,9 @@
-"""Compares the messages that an honest node asked to send with those that its behaviour sent."""
+"""Compares the messages that an honest node asked to send with those that were really sent.
+
+A Byzantine validator is an honest node whose output passes through a *behaviour* (an attack). The
+wrapper uses this comparison to report what the attack did. Throughout, ``honest`` are the node's
+own effects, and ``done`` are those that the behaviour made of them.
+"""
 
 from __future__ import annotations
 
@@ -12,17 +17,18 @@ from nodes.byzantine.base import SENDING, receivers
 from nodes.touched import Act
 
 Sending = tuple[NodeId, Message]
+"""(receiver, message)."""
 
 
 def alterations(honest: Iterable[Effect], done: Iterable[Effect]) -> Iterator[tuple[Act, Message]]:
     """Yield each message that was changed, added or withheld, once per receiver. Messages are
     compared by value, because a forgery may turn out to be the original."""
     missing, extra = _unmatched(sendings(honest), sendings(done), eq)
-    replaced = {*map(_step, missing)} & {*map(_step, extra)}
+    replaced_steps = {*map(_step, missing)} & {*map(_step, extra)}
     for sending in extra:
-        yield "changed" if _step(sending) in replaced else "added", sending[1]
+        yield "changed" if _step(sending) in replaced_steps else "added", sending[1]
     for sending in missing:
-        if _step(sending) not in replaced:
+        if _step(sending) not in replaced_steps:
             yield "withheld", sending[1]
 
 
@@ -48,6 +54,7 @@ def _unmatched(
 
 
 def _step(sending: Sending) -> object:
+    """Receiver, type and (view, sequence). A message replaces another that has the same three."""
     return sending[0], sending[1].TYPE, sending[1].slot()
 
 

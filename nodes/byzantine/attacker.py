@@ -1,11 +1,11 @@
-"""The adversary model: an honest node inside a wrapper that alters its input and output.
+"""The adversary model: what a Byzantine validator knows and can sign.
 
-A behaviour may change its own node's events and effects. It holds only its own keys and those of
-accomplices that the scenario names (``collude``), so it cannot sign for other nodes. It knows the
-public chain id, parameters and committee. It has its own random stream, so adding or removing it
-changes no other random choice.
+A Byzantine validator is an honest node whose input and output pass through a *behaviour* (an
+attack). The behaviour gets an ``Attacker``, and has no other access to the simulation.
 
-A behaviour gets an ``Attacker`` and has no other access to the simulation.
+An attacker holds only its own keys and those of accomplices that the scenario names (``collude``),
+so it cannot sign for other nodes. It knows the public chain id, parameters and committee. It has
+its own random stream, so adding or removing it changes no other random choice.
 """
 
 from __future__ import annotations
@@ -125,19 +125,17 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
 
     def votes_for(self, statement: Statement) -> list[Message]:
         """Sign one vote of each phase for the slot and digest of ``statement``."""
-        head, what = (
-            (self.chain, statement.epoch, self.id),
-            (statement.view, statement.sequence, statement.digest),
-        )
-        return [self.sign(kind(*head, *what)) for kind in self.protocol.votes]
+        head = (self.chain, statement.epoch, self.id)
+        subject = (statement.view, statement.sequence, statement.digest)
+        return [self.sign(kind(*head, *subject)) for kind in self.protocol.votes]
 
     def proposal_and_votes(self, honest: Proposal, batch: Batch) -> list[Message]:
         """Sign the proposal ``honest`` with ``batch``, and the whole coalition's votes for it."""
         messages: list[Message] = [self.sign(honest, digest=batch.digest, batch=batch)]
-        first = self.protocol.votes[0] if self.protocol.proposal_votes else None
+        implied_vote = self.protocol.votes[0] if self.protocol.proposal_votes else None
         for kind in self.protocol.votes:
             for member in self.options.members:
-                if kind is first and member == self.id:
+                if kind is implied_vote and member == self.id:
                     continue  # its proposal stands for that vote (rule 4)
                 head = (self.chain, honest.epoch, member)
                 vote = kind(*head, honest.view, honest.sequence, batch.digest)
@@ -152,17 +150,17 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
 
     def for_committee(self, committee: Committee) -> Attacker:
         """A copy of this attacker for another committee, with the key listed there (rule 27)."""
-        held = (self.signer,) if self.keys is None else self.keys()
-        mine = _key_in(committee, self.id, held) or held[-1]
-        return msgspec.structs.replace(self, committee=committee, signer=mine)
+        keys = (self.signer,) if self.keys is None else self.keys()
+        signer = _key_in(committee, self.id, keys) or keys[-1]
+        return msgspec.structs.replace(self, committee=committee, signer=signer)
 
     def sign_for(self, message: M) -> M:
         """Sign ``message`` with its sender's key. Raises ``KeyError`` unless the sender is the
         attacker or a member of its coalition."""
         if message.sender == self.id:
             return self.sign(message)
-        held = {accessory.id: accessory.keys for accessory in self.accessories}
-        keys = held[message.sender]()
+        keys_by_member = {accessory.id: accessory.keys for accessory in self.accessories}
+        keys = keys_by_member[message.sender]()
         return signed(message, _key_in(self.committee, message.sender, keys) or keys[-1])
 
     def halves(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:

@@ -1,4 +1,11 @@
-"""The base classes of Byzantine behaviours, with all that a behaviour declares about itself."""
+"""The base classes of Byzantine behaviours.
+
+A *behaviour* is one kind of attack. It sits between an honest validator and the network, and may
+change the events that the validator receives (``inbound``) and the effects that it emits
+(``outbound``). A scenario's *fault* gives a behaviour to one or more validators. Class attributes,
+the *traits*, describe the behaviour to scenario validation, to reports, and to *sweeps* (searches
+over many random runs).
+"""
 
 from __future__ import annotations
 
@@ -17,7 +24,8 @@ from nodes.touched import Act
 
 SENDING: Final = (Send, Broadcast)
 MAX_STEPS: Final = 4_096
-"""Maximum number of steps for which a behaviour's first signed content is remembered."""
+"""Maximum number of protocol steps (signer, message type, epoch and slot) for which a behaviour
+remembers the first signed content."""
 
 T = TypeVar("T")
 
@@ -39,11 +47,12 @@ class Behaviour:
     NEEDS: ClassVar[tuple[type[Message], ...]] = ()
     """The message types that a protocol must have for this behaviour to apply."""
     READS_MESSAGES: ClassVar[bool] = True
-    """Whether it must understand the validators' messages, which rules out opaque protocols."""
+    """Whether the behaviour must parse consensus messages. That rules out *opaque* protocols, such
+    as Raft, whose messages chainsim can't read."""
     NEEDS_PARTNER: ClassVar[bool] = False
     """Whether its fault must select at least two validators."""
     SAMPLING: ClassVar[Sampling] = Sampling()
-    """How sweeps draw it."""
+    """How often, and with which options, random sweeps choose the behaviour."""
 
     # What it does
     SHARES_KEYS: ClassVar[bool] = False
@@ -51,7 +60,7 @@ class Behaviour:
     TAKES_LEAD: ClassVar[bool] = False
     """Whether the validators of one fault change views on purpose, through ``wanted_view``."""
     DEFENDS_MEMBERS: ClassVar[bool] = False
-    """Whether they neither propose nor sign the removal of one of them."""
+    """Whether the coalition's members neither propose nor sign the removal of one of them."""
     HAS_TWIN: ClassVar[bool] = False
     """Whether a second copy of the validator runs with the same key."""
     VOTES_FOR_ALL: ClassVar[bool] = False
@@ -74,18 +83,20 @@ class Behaviour:
 
     # How a run reports it
     DEED: ClassVar[str] = ""
-    """What the story says that the validator did, such as "signed conflicting votes"."""
+    """The phrase for the attack in a run's report, such as "signed conflicting votes"."""
     ALTERS_OR_DROPS: ClassVar[bool] = False
-    """Whether its options decide between these two acts, so that the story names the actual one."""
+    """Whether the options decide between altering and dropping messages, so that the report must
+    say which of the two happened."""
     IDLE: ClassVar[str] = ""
-    """A reason that is true whenever the behaviour handled events without any effect. By default,
-    the kinds of message that it left unchanged are reported."""
+    """The explanation to report if the behaviour handled events but had no effect. If it is empty,
+    the report lists the kinds of message that the behaviour left unchanged."""
     ATTACKS_WITH: ClassVar[tuple[type[Message], ...]] = (Message,)
     """The messages whose alteration is the attack. Any other one is a side effect."""
     CONFLICTS: ClassVar[bool] = False
-    """Whether only such a message is an attack that conflicts with an earlier one of its signer."""
+    """Whether a message counts as an attack only if it contradicts an earlier one of its signer."""
     NO_ATTACK: ClassVar[str] = ""
-    """Replaces ``IDLE`` as the reason why a validator that had its chance did not attack."""
+    """The explanation to report, in place of ``IDLE``, if a validator could have attacked but did
+    not."""
 
     def __init__(self, attacker: Attacker) -> None:
         self.attacker = attacker
@@ -116,7 +127,7 @@ class Behaviour:
 
     @classmethod
     def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
-        """The values that the entries of a scenario's ``changes``, ``asked``, must be among."""
+        """The valid values of the option ``changes``, given those that a scenario ``asked`` for."""
         return cls.CHANGES
 
     def is_target(self, request: Request) -> bool:
@@ -132,8 +143,9 @@ class Behaviour:
         """Note an outgoing message; return whether its signer has sent another for that step."""
         if not (self.CONFLICTS and isinstance(message, self.ATTACKS_WITH)):
             return False
-        if message.sender not in (self.attacker.id, *(it.id for it in self.attacker.accessories)):
-            return False  # it is only relayed
+        accomplices = (accessory.id for accessory in self.attacker.accessories)
+        if message.sender not in (self.attacker.id, *accomplices):
+            return False  # another node's message, which is only relayed
         step = message.sender, message.TYPE, message.epoch, message.slot()
         content = message.digest if isinstance(message, Statement) else message.digest_bytes
         if step not in self._signed:

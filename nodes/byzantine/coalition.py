@@ -1,14 +1,16 @@
-"""The moves that coalitions with a goal share: taking the lead, and keeping a request out.
+"""The base class of attacks in which several validators take the lead and censor a request.
 
 Honest validators join a view change as soon as f+1 validators call for it, because one of those
-should be honest (rule 19). So f+1 members can call for the next view that a member leads, and skip
-all honest leaders in between. They repeat that whenever an honest validator calls for a new leader.
+should be honest (PBFT rule 19). So f+1 members of a coalition can call for the next view that a
+member leads, and skip all honest leaders in between. They repeat that whenever an honest validator
+calls for a new leader.
 
 The members also ignore the requests that they oppose, and any proposal with such a request. If the
 honest validators are no quorum by themselves, that request is never decided. If they are one, each
 view change is a race between an honest leader's proposal and the members' next call.
 
-Up to f members can do neither. They delay a request until the member that leads is replaced.
+A coalition of up to f members can do neither. It only delays a request until the member that leads
+is replaced.
 
 ``ByzantineFault`` says how the members vote on the removal of one of them.
 """
@@ -48,6 +50,7 @@ class Coalition(Behaviour):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._joins_early: Final = attacker.protocol.conduct(attacker.parameters).joins_early
+        """Whether honest validators join a view change once f+1 others have called for it."""
         self._call: Message | None = None
         """The call for a new leader that the present event brought, if any."""
 
@@ -84,6 +87,7 @@ class Coalition(Behaviour):
             return (event,)
         message = event.message
         self.hear(message)
+        # ``changes[0]`` is the protocol's call for a new leader, such as PBFT's VIEW-CHANGE.
         if isinstance(message, self.attacker.protocol.changes[0]):
             self._call = message
         if any(map(self.opposes, requests_in(message))):
@@ -104,14 +108,16 @@ class Coalition(Behaviour):
     def _called_view(self, height: Sequence, view: View) -> View:
         """The view for which a peer has just called; ``view`` if none has. Members follow a single
         call, because its sender no longer votes, and other business may need that vote."""
-        me, call = self.attacker, self._call
+        attacker, call = self.attacker, self._call
         self._call = None
-        if call is None or call.epoch != me.committee.epoch:
+        if call is None or call.epoch != attacker.committee.epoch:
             return view
         called, sequence = call.slot()
-        if me.protocol.rounds and sequence != height + 1:
+        if attacker.protocol.rounds and sequence != height + 1:
             return view
-        return min(called, view + me.committee.n)  # the call is unverified, and may be damaged
+        return min(
+            called, view + attacker.committee.n
+        )  # the call is unverified, and may be damaged
 
     def skips_honest_leaders(self, view: View) -> bool:
         """Whether the members can get the others past an honest leader of ``view``."""
@@ -130,11 +136,13 @@ class Coalition(Behaviour):
     def _elects_honest_leader(self, effect: Effect) -> bool:
         """Whether ``effect`` sends the call that the node makes when its own timer expires, and
         which would count towards an honest leader's quorum."""
-        me = self.attacker
-        if not (isinstance(effect, SENDING) and isinstance(effect.message, me.protocol.changes[0])):
+        attacker = self.attacker
+        if not (
+            isinstance(effect, SENDING) and isinstance(effect.message, attacker.protocol.changes[0])
+        ):
             return False
         view = effect.message.slot()[0]
-        return self.skips_honest_leaders(view) and me.leader(view) not in self.members
+        return self.skips_honest_leaders(view) and attacker.leader(view) not in self.members
 
 
 def removed_by(operation: bytes) -> NodeId | None:

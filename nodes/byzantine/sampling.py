@@ -1,4 +1,9 @@
-"""A behaviour's declaration of how sweeps draw it; ``chainsim/explore/generate/`` follows it."""
+"""Says how often, and with which options, random searches try a Byzantine behaviour.
+
+A *sweep* searches for failures by running many randomly generated scenarios. Each of its Byzantine
+validators gets one *main* behaviour (attack), and perhaps additional ones. Every behaviour class
+declares a ``Sampling``, which ``chainsim/explore/generate/`` follows.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +15,7 @@ import msgspec
 ALWAYS: Final = 1_000_000
 """The probability 1, in parts per million."""
 SELDOM_TO_ALWAYS: Final = (20_000, 100_000, 400_000, ALWAYS)
+"""A common choice of probabilities, in parts per million: 2 %, 10 %, 40 % and 100 %."""
 
 
 class Drawn(Enum):
@@ -27,7 +33,7 @@ class Drawn(Enum):
     IN_COALITION = auto()
     """Only for all Byzantine validators together."""
     NEVER = auto()
-    """Only a generator that creates the behaviour's opportunity draws it, if any does."""
+    """Not drawn at random, except by a generator that sets up the situation which it needs."""
 
 
 class Sampling(msgspec.Struct, frozen=True):
@@ -37,9 +43,9 @@ class Sampling(msgspec.Struct, frozen=True):
     weight: int = 1
     """The relative frequency among the main behaviours."""
     varies: tuple[Literal["groups", "receivers", "types", "changes"], ...] = ()
-    """The lists that get random values."""
+    """The behaviour's list-valued options that get random values."""
     groups_overlap: bool = False
-    """Whether a peer may be in both groups."""
+    """Whether a peer may be in both of the ``groups`` that receive conflicting messages."""
     chances_ppm: tuple[int, ...] = ()
     """The values of ``chance`` to pick from."""
     delay_quarters: tuple[int, ...] = ()

@@ -30,11 +30,12 @@ ROUND_US: Final = 2_000_000
 class Twins:
     """A ``Node`` that runs two honest copies of a validator under one name and key.
 
-    Each peer talks to one of them at a time. ``options.groups`` fixes the division; without it, it
-    is redrawn every ``ROUND_US``. Several pairs of groups divide by view, as Twins divides its
-    rounds: a message belongs to the view that it names, or, if it names none, to the latest one
-    that was named. The disk belongs to the first copy. The second has none and forgets everything
-    at a crash, as a cloned machine would.
+    Each peer talks to one copy at a time. A pair of ``options.groups`` fixes this split; without
+    one, the split is drawn again every ``ROUND_US``. With several pairs, the n-th applies to the
+    messages of view n. A message without a view counts for the latest view seen.
+
+    The disk belongs to the first copy. The second has none and forgets everything at a crash, as a
+    cloned machine would.
     """
 
     def __init__(self, first: Node, second: Node, attacker: Attacker) -> None:
@@ -44,6 +45,7 @@ class Twins:
         self._second: Final = second
         self._attacker: Final = attacker
         self._until_us = -1
+        """The time at which the peers are next split between the copies."""
         self._of: dict[NodeId, Copies] = {}
         """The copies that each peer is currently connected to."""
         self._by_view: Final = _divisions(attacker)
@@ -75,7 +77,7 @@ class Twins:
         if isinstance(event, Receive):
             # A client's request reaches both: either may be the primary of its part.
             targets = self._copies_for(event.message.sender, event.message, BOTH)
-            return [e for target in targets for e in self._run(target, event)]
+            return [effect for target in targets for effect in self._run(target, event)]
         if isinstance(event, LinkChanged):
             return [effect for copy in BOTH for effect in self._run(copy, event)]
         if isinstance(event, TimerFired) and event.key[-1] == SECOND:
@@ -84,11 +86,12 @@ class Twins:
         return self._run(0, event)
 
     def _divide(self, now_us: int) -> None:
+        """Split the peers between the two copies again, if that is due."""
         if now_us < self._until_us:
             return
         attacker = self._attacker
         if self._by_view:
-            self._until_us = 1 << 62
+            self._until_us = 1 << 62  # never: configured groups are not drawn again
             self._of = self._by_view[0]
             return
         self._until_us = now_us + ROUND_US
@@ -98,15 +101,16 @@ class Twins:
         """The twins that exchange ``message`` with ``peer``; ``default`` for a peer in no group."""
         if len(self._by_view) < 2:
             return self._of.get(peer, default)
-        of = self._of
+        copies_of = self._of
         if "view" in message.__struct_fields__:
             view = min(message.slot()[0], len(self._by_view) - 1)
-            of = self._by_view[view]
+            copies_of = self._by_view[view]
             if view > self._view:
-                self._view, self._of = view, of
-        return of.get(peer, default)
+                self._view, self._of = view, copies_of
+        return copies_of.get(peer, default)
 
     def _run(self, copy: int, event: Event) -> list[Effect]:
+        """Let one copy handle ``event``, and drop its messages to the other copy's peers."""
         done: list[Effect] = []
         node = self._second if copy else self.inner
         for effect in node.handle(event):
@@ -132,6 +136,7 @@ class Twins:
                     done.append(effect)
                 case _:
                     pass  # the second copy has no disk, and no part in the trace
+        # An honest validator has no second copy, so all that this copy sends counts as the attack.
         if copy:
             sends = sum(isinstance(effect, Send) for effect in done)
             if sends:

@@ -1,6 +1,8 @@
-"""A user's own attack: its public base class, and the behaviour that carries it out.
+"""Lets users write their own attacks by Byzantine validators.
 
-``Attack`` is apart from ``Behaviour`` so that effects, timers and traits don't become public.
+Users subclass ``Attack``. ``UsersBehaviour`` adapts such a class to ``Behaviour``, the internal
+interface of attacks. The two are separate so that internal effects and timers don't become public
+API.
 """
 
 from __future__ import annotations
@@ -100,8 +102,8 @@ class Attack:
 
 
 class UsersBehaviour(Behaviour):
-    """Carries out an ``Attack``. All attacks have these traits, so a stored run can be described
-    without the user's code."""
+    """Carries out a user's ``Attack``. The class attributes are the same for all attacks, so a
+    stored run can be described without the user's code."""
 
     OPTIONS = ("receivers", "types")
     READS_MESSAGES = False
@@ -122,7 +124,8 @@ class UsersBehaviour(Behaviour):
         guard(kind.__init__, self._attack)
 
     def queue(self, to: object, message: object, delay_us: int) -> None:
-        """Accept a message from the attack. Errors arise here, where they show the user's line."""
+        """Validate and queue a message that the attack sends. Raising here, and not when the
+        message leaves, puts the user's line into the traceback."""
         if not (isinstance(to, str) and isinstance(message, Message)):
             raise TypeError("send takes the name of one node, and then one message")
         if to not in self._contacts and to not in self.attacker.committee.ids:
@@ -154,7 +157,8 @@ class UsersBehaviour(Behaviour):
                     self._call("on_send", to, effect.message)
                 else:
                     self.queue(to, effect.message, 0)
-            done += self._due(now_us)  # in the original's place among the writes to the disk
+            # Send at this point in the list, so that the messages stay behind earlier disk writes.
+            done += self._due(now_us)
         return done + self.woken(now_us)
 
     def woken(self, now_us: int) -> list[Effect]:

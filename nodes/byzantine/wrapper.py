@@ -1,4 +1,10 @@
-"""The wrapper that passes a node's events and effects through a behaviour, and counts its acts."""
+"""The wrapper that turns an honest node into a Byzantine one.
+
+It passes the node's incoming events and outgoing effects through a *behaviour* (an attack, such as
+censoring). It also compares the node's own effects (``honest``) with those that were performed
+(``done``), and records the difference in ``touched``, so that a report can say whether and how the
+attack happened.
+"""
 
 from __future__ import annotations
 
@@ -57,25 +63,31 @@ class Byzantine:
             due = behaviour.woken(event.now_us)
             if behaviour.TAKES_LEAD:
                 due += behaviour.outbound(event.now_us, self._steer(event.now_us))
-            if not self.touched.counts:  # else they may be messages that were counted as withheld
+            # If anything is counted already, these may be delayed messages that were counted then.
+            if not self.touched.counts:
                 self._count(True, [], due)
             self._record(event.now_us, [], due, is_ignored=False)
             return self._track_alarm(due)
         effects: list[Effect] = []
-        heard = False
+        was_delivered = False
         for passed in behaviour.inbound(event):
-            heard = heard or passed is event
+            was_delivered = was_delivered or passed is event
             effects.extend(self.inner.handle(passed))
         all_effects = effects
         if behaviour.TAKES_LEAD:
             all_effects = effects + self._steer(event.now_us)
         behaviour.is_leader = behaviour.AS_PRIMARY and is_leading(self.inner)
         done = behaviour.outbound(event.now_us, all_effects)
-        is_entrusted = not heard and isinstance(getattr(event, "message", None), EntryRequest)
-        if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
+        # A client gave this node a request to forward, and the behaviour dropped it.
+        dropped_entry_request = not was_delivered and isinstance(
+            getattr(event, "message", None), EntryRequest
+        )
+        if dropped_entry_request and behaviour.AS_PRIMARY and not behaviour.is_leader:
             self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
-        self._count(heard, effects, done)
-        is_ignored = not heard and (is_entrusted or behaviour.is_leader or behaviour.TAKES_LEAD)
+        self._count(was_delivered, effects, done)
+        is_ignored = not was_delivered and (
+            dropped_entry_request or behaviour.is_leader or behaviour.TAKES_LEAD
+        )
         self._record(event.now_us, effects, done, is_ignored=is_ignored)
         return self._track_alarm(done)
 
@@ -102,32 +114,37 @@ class Byzantine:
     def _record(
         self, local_us: int, honest: list[Effect], done: list[Effect], *, is_ignored: bool
     ) -> None:
-        """Add what the behaviour did at one event to the deeds of the validators."""
+        """Record how the behaviour misbehaved at one event, for each validator that took part."""
         behaviour, deeds, leads = self.behaviour, self.touched.nodes, is_leading(self.inner)
-        own = deeds.setdefault(self.id, Deeds(self.id))
+        own_deeds = deeds.setdefault(self.id, Deeds(self.id))
         at_us = self.touched.virtual_us(self.id, local_us)
-        own.has_led = own.has_led or leads
+        own_deeds.has_led = own_deeds.has_led or leads
         if is_ignored:
-            is_means = behaviour.CONFLICTS or behaviour.ONLY_DECEIVES_CLIENTS
-            own.add("ignored", at_us, is_attack=not is_means, leads=leads)
+            # For these behaviours, ignoring a request only serves the real attack.
+            is_incidental = behaviour.CONFLICTS or behaviour.ONLY_DECEIVES_CLIENTS
+            own_deeds.add("ignored", at_us, is_attack=not is_incidental, leads=leads)
         for _, message in sendings(done):
             if behaviour.conflicts(message):  # in a coalition, the key may be another member's
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
-                signer.add("conflicting", at_us, is_attack=True, leads=leads and signer is own)
+                signer.add(
+                    "conflicting", at_us, is_attack=True, leads=leads and signer is own_deeds
+                )
         # A behaviour may send its own votes in place of the node's broadcasts, and do no harm. But
         # the node sends a vote to a single peer only if that peer lacks it.
         lacked = [effect.message for effect in honest if isinstance(effect, Send)]
         for act, message in alterations(honest, done):
             is_attack = behaviour.is_attack(act, message)
             if is_attack or act == "changed" or (act == "withheld" and message in lacked):
-                own.add(act, at_us, is_attack=is_attack, leads=leads)
-            if is_attack and any(it.id == message.sender for it in behaviour.attacker.accessories):
+                own_deeds.add(act, at_us, is_attack=is_attack, leads=leads)
+            accessories = behaviour.attacker.accessories
+            if is_attack and any(member.id == message.sender for member in accessories):
                 # A member that lends its key takes part, even if it never sees the request.
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
                 signer.add(act, at_us, is_attack=True, leads=False)
 
     def _count(self, heard: bool, honest: list[Effect], done: list[Effect]) -> None:
-        """Add the events ignored and messages altered by the behaviour to the fault's counters."""
+        """Update the fault's counters of ignored events and altered messages. ``heard`` says
+        whether the event reached the honest node."""
         touched = self.touched
         if not touched.chances or not heard:
             leads = not self.behaviour.AS_PRIMARY or self.behaviour.is_leader
@@ -142,6 +159,7 @@ class Byzantine:
             touched.unchanged.update(message.KIND or message.TYPE for message in sent(honest))
 
     def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
+        """Note whether ``effects`` set the behaviour's timer, and return them unchanged."""
         for effect in effects:
             if type(effect) is SetTimer and effect.key == self.behaviour.alarm_key:
                 self._armed = True

@@ -1,8 +1,9 @@
-"""The adversary model of clients.
+"""The base classes of attacks by Byzantine clients, and what such a client knows.
 
-A Byzantine client holds only its own party's key. It knows the validators and accounts, sees the
-messages sent to its node, and may send anything to any node. Any number of clients may be
-Byzantine: no property depends on an honest one.
+An ``Attack`` sends bad requests in periodic steps, while the party's honest client keeps running
+inside the wrapper ``Rogue``. A Byzantine client holds only its own party's key. It knows the
+validators and accounts, sees the messages sent to its node, and may send anything to any node. Any
+number of clients may be Byzantine: no property depends on an honest one.
 """
 
 from __future__ import annotations

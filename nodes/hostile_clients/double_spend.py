@@ -13,6 +13,7 @@ class DoubleSpend(Attack):
     def act(self) -> list[Effect]:
         attacker = self.attacker
         amount = attacker.purse.amount
+        # Two payees, or the same one twice if there is only one.
         first, second = (attacker.purse.others * 2)[:2]
         number = self.claim()
         payments = attacker.payment(number, first, amount), attacker.payment(number, second, amount)

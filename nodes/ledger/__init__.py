@@ -1,9 +1,11 @@
 """The ledger: a deterministic state machine for cash and securities. Start at ``execution``.
 
 ``request_execution`` applies the ``request_checks``, then calls the transaction's handler. Each
-type's body and handler share a module in one of five subjects, and ``transactions`` collects the
-bodies. Each subject uses only those after it: ``issuance``, ``servicing``, ``settlement``,
-``compliance`` and ``governance``. Handlers reach the ``store`` through a ``context.TxContext``.
+transaction type's body (its fields) and handler share a module, and ``transactions`` collects the
+bodies. These modules are in five packages, each of which uses only those after it: ``issuance``,
+``servicing``, ``settlement``, ``compliance`` and ``governance``. Handlers reach the ``store``
+through a ``context.TxContext``.
+
 Below them are values and pure functions: ``queues``, ``genesis``, ``instruments``, ``values`` and
 ``conventions``. ``outcomes`` reads receipts for outputs, and takes no part in the execution.
 """

@@ -100,31 +100,42 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
         return []
     today = opened.date if opened else first
     last = days[-1] if days else today
-    live = [it for it in ledger.values(kinds.SERIES) if not ledger.get(kinds.REDEEMED, it.id)]
-    rates = sorted((it for each in live for it in _rates(each, closed, today)), key=lambda r: r[0])
+    live = [
+        series
+        for series in ledger.values(kinds.SERIES)
+        if not ledger.get(kinds.REDEEMED, series.id)
+    ]
+    rates = [rate for series in live for rate in _rates(series, closed, today)]
+    rates.sort(key=lambda rate: rate[0])
     steps = [
         *(_opening(ledger, day, rates) for day in days),
         *_holidays(ledger, today, last),
-        *(_fixings(ledger, live, last) if last >= until else ()),  # a past day's are not made up
+        # Exchange rates and prices are never fixed for a past day.
+        *(_fixings(ledger, live, last) if last >= until else ()),
         *(step for _, step in rates),
         *_auctions(ledger),
         *_offers(ledger, today),
         *_trades(ledger, today),
         *(step for series in live for step in _payments(ledger, series)),
     ]
-    bank = tuple(it.id for it in ledger.values(kinds.PARTY) if it.role == "sbp")
+    # The role "sbp" is the central bank, which sends each step that names no other sender.
+    bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == "sbp")
     dated = (
-        replace(it, due=payment_day(it.due, closed), senders=it.senders or bank) for it in steps
+        replace(step, due=payment_day(step.due, closed), senders=step.senders or bank)
+        for step in steps
     )
-    return sorted((it for it in dated if it.due <= last), key=lambda it: max(it.due, today))
+    # All overdue steps sort as today's, and so keep the order of the list above.
+    due = (step for step in dated if step.due <= last)
+    return sorted(due, key=lambda step: max(step.due, today))
 
 
 def amount_owed(ledger: Ledger, series: Series, number: int | None) -> int:
-    """The cash that the issuer still owes on coupon ``number``, or with None on the redemption.
-    Before the record date, it follows from the current holdings and the latest fixing."""
+    """The cash that the issuer still owes on coupon ``number``, or on the redemption if that is
+    None. Before the record date, this is an estimate from the current holdings and the latest
+    rate."""
     ctx = ledger.reader()
     if number is None:
-        return sum(face_owed(ctx, series, it) for it in ctx.group("holders", series.id))
+        return sum(face_owed(ctx, series, holder) for holder in ctx.group("holders", series.id))
     if declared := ledger.get(kinds.COUPON, series.id, str(number)):
         return declared.total - declared.paid
     return sum(amount for _, amount in Income(ctx, series, number).entitled())
@@ -135,7 +146,7 @@ def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) 
 
 
 def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[DueStep]:
-    """The missing holidays of a year are due a month before it begins."""
+    """Yield a HOLIDAYS_ADD for each year that the calendar lacks, due a month before that year."""
     for year in range(today.year, min(last.year + 1, LATEST_YEAR) + 1):
         if not has_calendar(ledger.reader(), date(year, 1, 1)):
             yield _step(date(year - 1, 12, 1), tx.HolidaysAdd, f"the holidays of {year}")
@@ -154,14 +165,15 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]
     genesis = ledger.genesis
     if not genesis.policies.has_cap:
         return
-    for currency in sorted({genesis.currency if it.metal else it.currency for it in live} - {USD}):
+    currencies = {genesis.currency if series.metal else series.currency for series in live}
+    for currency in sorted(currencies - {USD}):
         fix = ledger.get(*latest_fx_key(genesis, currency))
         if fix is None or fix.date < day:
             named = {} if currency == genesis.currency else {"currency": currency}
             yield _step(
                 day, tx.FxFixing, f"the rate of {currency} per {USD}", date=str(day), **named
             )
-    for metal in sorted({it.metal for it in live if it.metal}):
+    for metal in sorted({series.metal for series in live if series.metal}):
         if ledger.get(kinds.PRICE, metal, str(day)) is None:
             yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
 
@@ -171,7 +183,9 @@ def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[da
     when the coupon's period starts. A stated coupon is the rate of the first period."""
     if not series.terms or series.terms.coupon_type != "floating":
         return
-    fixed = {it.number for it in series.terms.fixings or ()} | ({1} if series.coupon_e4 else set())
+    fixed = {fixing.number for fixing in series.terms.fixings or ()}
+    if series.coupon_e4:
+        fixed.add(1)
     for coupon, period in zip(schedule(series, closed), periods(series), strict=True):
         if coupon.number not in fixed and today <= coupon.record_date:
             due, needs = min(period.start, coupon.record_date), f"the rate by {coupon.record_date}"
@@ -180,37 +194,44 @@ def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[da
 
 
 def _auctions(ledger: Ledger) -> Iterator[DueStep]:
-    for it in ledger.values(kinds.AUCTION):
-        if it.status == "SETTLED" or ledger.get(kinds.REDEEMED, it.series) is not None:
+    for auction in ledger.values(kinds.AUCTION):
+        if auction.status == "SETTLED" or ledger.get(kinds.REDEEMED, auction.series) is not None:
             continue
-        if it.status == "OPEN":
-            yield _step(it.date, tx.AuctionClose, "the cut-off and the amount", auction=it.id)
-        if it.status != "ALLOTTED":
-            yield _step(it.date, tx.AuctionAllot, "the allotments", auction=it.id)
-        needs = "" if it.status == "ALLOTTED" else "AUCTION_ALLOT first"
-        yield _step(it.settlement_date, tx.AuctionSettle, needs, auction=it.id)
+        if auction.status == "OPEN":
+            yield _step(
+                auction.date, tx.AuctionClose, "the cut-off and the amount", auction=auction.id
+            )
+        if auction.status != "ALLOTTED":
+            yield _step(auction.date, tx.AuctionAllot, "the allotments", auction=auction.id)
+        needs = "" if auction.status == "ALLOTTED" else "AUCTION_ALLOT first"
+        yield _step(auction.settlement_date, tx.AuctionSettle, needs, auction=auction.id)
 
 
 def _offers(ledger: Ledger, today: date) -> Iterator[DueStep]:
-    for it in ledger.values(kinds.OFFER):
-        due = min(it.settlement_date, today) if it.status == "CANCELLED" else it.settlement_date
-        if it.status == "OPEN":
-            # Routine must not close a direct offer while its orders may be on their way.
-            due = closing_day(it, ledger.closed)
-            yield _step(due, tx.OfferClose, offer=it.id)
-        if it.status != "SETTLED":
-            yield _step(due, tx.OfferSettle, offer=it.id)
+    for offer in ledger.values(kinds.OFFER):
+        due = (
+            min(offer.settlement_date, today)
+            if offer.status == "CANCELLED"
+            else offer.settlement_date
+        )
+        if offer.status == "OPEN":
+            # A direct offer takes orders on its settlement date, and some may be on their way.
+            due = closing_day(offer, ledger.closed)
+            yield _step(due, tx.OfferClose, offer=offer.id)
+        if offer.status != "SETTLED":
+            yield _step(due, tx.OfferSettle, offer=offer.id)
 
 
 def _trades(ledger: Ledger, today: date) -> Iterator[DueStep]:
-    for it in ledger.values(kinds.DVP):
-        if it.status == "ACCEPTED":
-            step = _step(it.settlement_date or today, tx.DvpSettle, id=it.id)
-            yield replace(step, senders=it.parties)
+    for trade in ledger.values(kinds.DVP):
+        if trade.status == "ACCEPTED":
+            step = _step(trade.settlement_date or today, tx.DvpSettle, id=trade.id)
+            yield replace(step, senders=trade.parties)
 
 
 def _payments(ledger: Ledger, series: Series) -> Iterator[DueStep]:
-    """The remaining steps of a series. Without a limit, a payment completes any earlier pages."""
+    """Yield the remaining coupon and redemption steps of a series. Each payment covers all holders
+    who are still unpaid."""
     unpaid = ledger.get(kinds.UPCOMING, series.id)
     for day, body in servicing(series, ledger.closed):
         if isinstance(body, tx.Redeem):

@@ -1,8 +1,16 @@
-"""The replicated state machine: executes blocks and returns receipts and roots.
+"""The ledger: the replicated state machine that executes the blocks which consensus has ordered.
 
-Every request leaves a receipt. An envelope failure changes nothing else; any other failure uses up
-the request number; a success changes balances by exactly the postings of its receipt. A block's
-outcome depends only on the block and the state before it.
+Every validator has its own ``Ledger``, and all must reach the same bytes. So a block's outcome
+depends only on the block and the state before it, never on a local clock or on chance.
+
+A block first expires overdue trades, then executes its requests in order, then settles queued
+payments, and finally applies changes of the validator set. Each request leaves a *receipt* with its
+result code and its *postings* (changes of balances). The ledger's own actions leave *system
+receipts*. ``request_execution`` executes a single request.
+
+Besides the state, the ledger keeps the *reply table*: each party's recently used request numbers
+(its *window*) with their results, so that a retransmitted payment is not paid twice. Both are hash
+trees, and validators compare their *roots*. "Rule N" refers to the numbered rules of PBFT.
 """
 
 from __future__ import annotations
@@ -73,21 +81,27 @@ class Ledger:
         self._memo = memo
         self._verifier: Final = verifier
         self._protocol: Final = protocol or declaration_of(DEFAULT)
+        # The first state is cached and shared by all ledgers of the process, so each needs a copy.
         self._state: Final[State] = first_state(genesis).copy()
         self._replies: Final = ReplyTable(genesis.policies.request_window)
 
     def execute_block(self, height: int, parent_time_us: int, batch: Batch) -> BlockOutcome:
         """Execute ``batch`` as block ``height`` (the next one) and adopt the new state."""
+        # Skipping or repeating a block would silently part this ledger from all others.
         assert height == self.height + 1, f"block {height} after {self.height}"
         memo = self._memo
         if memo is None:
             execution = self._execution(height, parent_time_us, batch)
         else:
+            # Simulated validators execute the same blocks, so one computes the result for all. The
+            # key has both roots, so a ledger that has diverged never gets a healthy ledger's
+            # result.
             place = (height, parent_time_us, self._state.root, self._replies.root)
-            known = memo.recall(place, batch)
-            execution = known or self._execution(height, parent_time_us, batch)
-            if known is None:
+            cached = memo.recall(place, batch)
+            execution = cached or self._execution(height, parent_time_us, batch)
+            if cached is None:
                 memo.keep(place, batch, execution)
+        # The ledger changes only here, so an exception above can't leave half a block applied.
         self._state.adopt(execution.changes, execution.tree)
         self._replies.adopt(execution.windows, execution.reply_tree)
         self.height = height
@@ -95,36 +109,52 @@ class Ledger:
 
     def _execution(self, height: int, parent_time_us: int, batch: Batch) -> Execution:
         """Compute the result of ``batch`` without changing the ledger."""
-        # Rule 8: a null block's time is its parent's; its digest doesn't cover a proposed one.
+        # The time is the leader's proposal, since local clocks differ. It never goes back, or a
+        # leader could revive a deadline that has passed. A null (empty) block keeps its parent's
+        # time: its digest covers no time, so validators have not agreed on one (rule 8).
         time_us = max(parent_time_us, batch.time_us) if batch.requests else parent_time_us
         block = BlockScope(
             self.genesis, self._state, height, time_us, self._verifier, self._protocol
         )
         replies = self._replies.scope()
-        system = _expire_dvps(block, self._state.due(time_us))
+        # Trades (DvP: delivery versus payment) expire first. So no request can settle a trade after
+        # its deadline, and what the trade had reserved is free for this block's requests.
+        system_receipts = _expire_dvps(block, self._state.due(time_us))
         receipts: list[Receipt] = []
         results: list[bytes | None] = []
+        # Each request sees the changes of those before it, so money can't be spent twice in a
+        # block.
         for index, request in enumerate(batch.requests):
             receipt, result = execute(block, replies, index, request)
             receipts.append(receipt)
             results.append(result)
+        # Validators on a later release have accepted this upgrade. Going on under the old rules
+        # would give other results than theirs, so a deployed node stops instead.
         if block.unknown_rules and self._is_deployed:
             raise UnknownRules(height, block.unknown_rules)
-        system += _settle_queues(block, len(system))
-        system += _change_committee(block, len(system))
+        # Queues come after the requests, so that cash received in this block can fund what waits.
+        system_receipts += _settle_queues(block, len(system_receipts))
+        system_receipts += _change_committee(block, len(system_receipts))
         windows = replies.changes()
         if not self._has_roots:
-            outcome = BlockOutcome(time_us, tuple(receipts), system, tuple(results), *[b""] * 4)
+            no_roots = [b""] * 4
+            outcome = BlockOutcome(
+                time_us, tuple(receipts), system_receipts, tuple(results), *no_roots
+            )
             return Execution(outcome, block.changes, self._state.tree, windows, self._replies.tree)
+        # The roots let validators notice a divergence, and let an observer verify one receipt or
+        # balance without the rest of the ledger.
         tree = self._state.rehashed(block.changes)
         reply_tree = self._replies.rehashed(windows)
         outcome = BlockOutcome(
             time_us=time_us,
             receipts=tuple(receipts),
-            system_receipts=system,
+            system_receipts=system_receipts,
             results=tuple(results),
             transactions_root=merkle.root([request.digest for request in batch.requests]),
-            receipts_root=merkle.root([receipt.digest for receipt in (*receipts, *system)]),
+            receipts_root=merkle.root(
+                [receipt.digest for receipt in (*receipts, *system_receipts)]
+            ),
             state_root=tree.root,
             reply_root=reply_tree.root,
         )
@@ -142,7 +172,7 @@ class Ledger:
 
     @property
     def closed(self) -> ClosedDays:
-        """The closed days of genesis, with the holidays added since."""
+        """The days without business: the genesis' weekends and holidays, and later additions."""
         return closed_days(self.genesis, self._state.values.get(kinds.HOLIDAYS))
 
     def install(self, height: int, time_us: int, entries: StateTree, replies: StateTree) -> None:
@@ -151,10 +181,13 @@ class Ledger:
         ``time_us`` is that block's time. The cost is proportional to the entries that differ.
         Raises ``UnknownRules``.
         """
+        # Refuse a state under rules that this release doesn't know, before anything is changed.
         check_state(height, entries)
         changes = dict(entry_of(*change) for change in self._state.tree.changes_to(entries))
         self._state.adopt(changes, entries)
         assert not self._state.due(time_us), "a block leaves no live trade past its deadline"
+        # Without the reply table, this ledger would execute again a request that its peers refuse
+        # as a repeat.
         self._replies.install(replies)
         self.height = height
         self.stop_sharing()
@@ -181,6 +214,7 @@ class Ledger:
         return self._replies.is_stale(self._numbers_of(party), number)
 
     def _numbers_of(self, party: str) -> str:
+        """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbers."""
         return self._state.values.get((kinds.NUMBERS, party)) or party
 
     def get(self, *key: *ReadKey[Value, *Parts]) -> Value | None:
@@ -200,17 +234,20 @@ class Ledger:
         return self._state.values.copy()
 
     def balance(self, account: str, asset: str, partition: str = "free") -> int:
-        """Minor units in one of the ``PARTITIONS``; 0 for what doesn't exist."""
-        held = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
-        return held.parts[PARTITIONS.index(partition)]
+        """An account's balance in minor units, in one of the ``PARTITIONS`` (free, reserved,
+        frozen, pledged); 0 if there is no such holding."""
+        holding = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
+        return holding.parts[PARTITIONS.index(partition)]
 
     def reader(self) -> TxContext:
-        """A context for applying the handlers' arithmetic to the state; its writes are lost."""
+        """Return a context in which the handlers' functions can read the state. Nothing commits the
+        context, so its writes are discarded."""
         block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
         return TxContext(block, None)
 
     def plain_payments(self) -> PlainPayments[Order]:
-        """A way to settle payments between the blocks of a new ledger that has no roots."""
+        """Return a fast path that settles simple payments directly on the state, between blocks.
+        Only a new ledger without roots may use it."""
         assert not self._has_roots, "such payments are in no block"
         return PlainPayments(self._state)
 
@@ -239,6 +276,7 @@ class Ledger:
 
 
 def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
+    """Expire the trades with the ids ``due``, and return a system receipt for each."""
     receipts: list[Receipt] = []
     for id_ in due:
         ctx = TxContext(block, None)
@@ -248,6 +286,7 @@ def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
 
 
 def _settle_queues(block: BlockScope, first: int) -> tuple[Receipt, ...]:
+    """Settle or expire what waits in the queues; the receipts are numbered from ``first``."""
     actions = enumerate(queue_cycle.run(block), first)
     return tuple(_system_receipt(ctx, number, type_name) for number, (type_name, ctx) in actions)
 

@@ -1,7 +1,11 @@
-"""Measures the use of a series' limits on holders, and says when an investor may sell.
+"""Reports how much of each limit on a security's holders is used, and when an investor may sell.
 
-The ledger refuses only what worsens a figure, so a series can be above a limit. Its state doesn't
-say why. The reasons come from a replay of the series' postings, which is made only in that case.
+A series (a security) may limit the share held abroad, one investor's share and the number of
+investors, and may set a holding period. Fields that end in ``_e4`` are percentages times 10,000.
+
+The ledger refuses only transfers that worsen a figure, so a series can be above a limit, for
+example after the limit was lowered. The state doesn't say why. In that case only, the reasons are
+found by replaying the series' postings (its changes of balances).
 """
 
 from __future__ import annotations
@@ -37,8 +41,8 @@ A = TypeVar("A")
 ExcessReason = Literal[
     "opening-balances", "lowered-limit", "seizure", "buy-back", "redemption", "incomplete-sale"
 ]
-"""``lowered-limit`` includes a new one. A sale is incomplete if allotments that counted towards
-100 % have lapsed, or have not settled yet."""
+"""A cause of an exceeded limit. ``lowered-limit`` includes a newly set limit. A sale is incomplete
+if allotments that counted towards the total have lapsed, or have not settled yet."""
 
 _MEASURED: Final = ("max_abroad_e4", "max_share_e4", "max_investors")
 """The limits for which ``_Holdings`` has a figure. A series can't be above any other."""
@@ -51,9 +55,10 @@ _REASONS: Final[dict[str, ExcessReason]] = {
     "AUCTION_SETTLE": "incomplete-sale",
     "OFFER_SETTLE": "incomplete-sale",
 }
-"""The types that can take a series above a limit. An offer that burns is a buy-back instead."""
+"""The transaction types that can take a series above a limit, with the reason that each gives. An
+offer that reduces the supply counts as a buy-back instead."""
 TRACED_TYPES: Final = ("SERIES_DEFINE", *_REASONS)
-"""The types that a history must name. Of all other receipts, it needs only the postings."""
+"""The transaction types that a ``History`` must identify; of others it needs only the postings."""
 
 
 class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
@@ -106,7 +111,7 @@ class _Holdings:
         self.by_owner: Final = Counter[Party]()
 
     def uses(self, field: str) -> list[int]:
-        """The figures that a limit binds: one for each investor, or one for the whole series."""
+        """The figures that a limit applies to: one per investor, or one for the whole series."""
         if field == "max_abroad_e4":
             home = self.owner_of(self.series.issuer_account).country
             return [sum(held for owner, held in self.by_owner.items() if owner.country != home)]
@@ -129,7 +134,7 @@ class _Holdings:
         for field in self.limits.keys() & _MEASURED:
             allowed = self.allowed(field)
             excesses[field] = sum(max(0, used - allowed) for used in self.uses(field))
-        return +excesses
+        return +excesses  # unary plus drops the zero counts
 
 
 def limits_of(
@@ -142,8 +147,8 @@ def limits_of(
     history: History | None = None,
     locked: int = 0,
 ) -> tuple[HolderLimit[A], ...]:
-    """The limits of a series, given its ``balances`` as (account, minor units), and the total that
-    is ``locked`` by holding periods. ``amount`` takes minor units and asset."""
+    """Measure each limit of a series. ``balances`` are (account, minor units), and ``locked`` is
+    the total within holding periods. ``amount`` converts (minor units, asset) for the output."""
 
     def owner_of(account: str) -> Party:
         if account not in accounts:  # A broken ledger may post to an account that nobody opened.
@@ -196,6 +201,7 @@ def stated_limit(field: str, value: int) -> Decimal:
 def _measured(
     holdings: _Holdings, field: str, amount: Callable[[int], A], locked: int
 ) -> HolderLimit[A]:
+    """Measure the use of the limit ``field``, without the reasons for any excess."""
     stated = stated_limit(field, holdings.limits[field])
     limit: HolderLimit[A] = HolderLimit(
         series=holdings.series.id, name=LIMITS[field].name, limit=stated

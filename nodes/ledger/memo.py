@@ -1,10 +1,11 @@
-"""Shares the results of executed blocks among ledgers in the same state.
+"""A cache of block results, so that a simulation of n validators executes each block only once.
 
-The result depends only on the block and the state before it, and two roots commit to that state. So
-a ledger with the same roots, height and time that gets an equal batch may take over the changes and
-the new trees that another one computed. A simulation of n validators thus executes each block once.
-Only honest ledgers write results; a ``GuardedMemo`` lets all the others only read. A ledger that
-was restored from a disk or snapshot does neither, because its entries may not match its roots.
+A result depends only on the block and the state before it, and two root hashes commit to that
+state. So a ledger with the same roots, height and time that gets an equal batch may take over the
+changes that another ledger computed.
+
+Only honest ledgers write results; a ``GuardedMemo`` lets the others only read. A ledger that was
+restored from a disk or snapshot does neither, because its entries may not match its roots.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from nodes.ledger.values.replies import Window
 from nodes.state_tree import StateTree
 
 LIMIT: Final = 256
-"""Maximum number of cached results; enough for a validator that lags by a window."""
+"""Maximum number of cached results, which validators that lag behind can still use."""
 
 MAX_CHANGES: Final = 20_000
 """Maximum number of changed entries in all cached results; each keeps old tree nodes alive."""
@@ -40,7 +41,8 @@ class Execution(msgspec.Struct, frozen=True):
     changes: Mapping[Key, object]
     tree: StateTree
     windows: tuple[tuple[str, Window], ...]
-    """The parties' reply windows that the block changed; they are never modified again."""
+    """The changed entries of the reply table: each party's used request numbers with their results.
+    They are never modified again, so ledgers can share them."""
     reply_tree: StateTree
 
     @property
@@ -71,10 +73,10 @@ class ExecutionMemo:
 
         Equal digests aren't enough: the batches themselves are compared.
         """
-        found = self._known.get((place, batch.digest))
-        if found is None:
+        entry = self._known.get((place, batch.digest))
+        if entry is None:
             return None
-        known, execution = found
+        known, execution = entry
         return execution if known is batch or known == batch else None
 
     def __len__(self) -> int:

@@ -1,8 +1,12 @@
-"""Settles queued payments on a ledger's state without transactions, blocks or receipts.
+"""A fast path for runs of a ledger alone: settles queued payments directly on the state, without
+transactions, blocks or receipts.
 
-Only *plain* payments may come this way: the caller knows that nothing but their cash, their
-deadline and a full queue can stop them. Balances and waiting payments are kept in a write-back
-cache. Call ``store`` before the ledger executes a block or is read, and ``load`` after the block.
+Only *plain* payments may come this way: the caller knows that nothing can stop them except a lack
+of cash, their deadline or a full queue. A *holding* is an (account, asset) pair, and a *firm* is a
+custodian, whose customers share a limited part of the queue.
+
+Balances and waiting payments are kept in a write-back cache. Call ``store`` before the ledger
+executes a block or is read, and ``load`` after the block.
 """
 
 from __future__ import annotations
@@ -61,7 +65,7 @@ class PlainPayments(Generic[Order]):
         self._state: Final = state
         self._rules: Final = QueueRules()
         self.free: Final[dict[Holding, int]] = _Balances(state)
-        """The present balances. It lists those that were used since the last ``store``."""
+        """The current free balances of the holdings that were used since the last ``store``."""
         self.waiting: Final[dict[str, tuple[Order, Payment]]] = {}
         """The queued payments with their records, by id."""
         self._unstored: Final[dict[str, Payment | None]] = {}
@@ -71,7 +75,9 @@ class PlainPayments(Generic[Order]):
         self._share_changes: Final = Counter[str]()
         """The change of each firm's share of the queue since the last ``store``."""
         self._total = 0
+        """The number of waiting payments and matched trades of all parties."""
         self._entered = 0
+        """The number of arrivals in the queue so far, which gives each its place in the order."""
 
     def has_room(self, party: str, earlier: int) -> bool:
         """Whether the queue would take a party's payment, even after ``earlier`` more of them."""
@@ -110,7 +116,8 @@ class PlainPayments(Generic[Order]):
         return False
 
     def book(self, holding: Holding, change: int) -> None:
-        """Change a balance for other business. The next ``settle`` retries what this may fund."""
+        """Change a balance for a reason other than a queued payment. The next ``settle`` retries
+        the payments that this may fund."""
         self.free[holding] += change
         self._rules.fund(holding, self.free[holding])
 
@@ -119,6 +126,7 @@ class PlainPayments(Generic[Order]):
         rules = self._rules
         overdue = rules.overdue(time_us)
         expired = list(map(self._finish, overdue)) if overdue else []
+        # A holding is "woken" when its waiting payments are worth another try.
         if not rules.woken:
             return expired, []
         free = self.free
@@ -134,6 +142,7 @@ class PlainPayments(Generic[Order]):
 
     def may_fund_trade(self, settled: Iterable[Order]) -> bool:
         """Whether a matched trade may settle after these payments, which takes a real block."""
+        # Everything that waits is a payment, so there is no trade to fund.
         if self._total == len(self.waiting):
             return False
         agenda = self._state.agenda
@@ -173,7 +182,8 @@ class PlainPayments(Generic[Order]):
         self._unstored.clear()
 
     def load(self, receipts: Iterable[Receipt]) -> tuple[list[Order], list[Order]]:
-        """Follow a block that the ledger has executed; return the same as ``settle``."""
+        """Update the cache from the receipts of a block that the ledger has executed. Return the
+        payments that expired, and those that settled."""
         ended: dict[str, list[Order]] = {PAYMENT_EXPIRE: [], PAYMENT_SETTLE: []}
         parties = {party for party, count in self._counts.items() if count}
         self.free.clear()
@@ -219,6 +229,7 @@ class PlainPayments(Generic[Order]):
     def _finish(self, payment: Payment) -> Order:
         self._rules.remove(payment)
         self._count(payment.payer, -1)
+        # A payment that the state never saw is simply forgotten; a stored one must be deleted.
         if self._unstored.pop(payment.id, None) is None:
             self._unstored[payment.id] = None
         return self.waiting.pop(payment.id)[0]

@@ -1,7 +1,9 @@
-"""Counts the places in the queue that each firm's customers take, from rules version 8 on.
+"""Counts how much of the settlement queue the customers of each custodian (*firm*) occupy.
 
-A firm can register any number of customers, so the limit for each party doesn't bound them. A
-firm's share is always the number of waiting payments and matched trades of its present customers.
+Payments and matched trades wait in a bounded queue for funds, and each takes one *place*. A firm
+can register any number of customers, so the limit per party would not stop it from filling the
+queue. From rules version 8 on, the ledger therefore keeps each firm's *share*: the number of places
+that its current customers take.
 """
 
 from __future__ import annotations
@@ -20,13 +22,13 @@ def count(ctx: TxContext, party: str, places: int) -> None:
 
 def move(ctx: TxContext, customer: Party, firm: str) -> None:
     """Move a customer's places to the share of its new custodian."""
-    if ctx.rules.queue_shares and (own := ctx.get((QUEUE, customer.id))):
-        _add(ctx, customer.custodian, -own.waiting)
-        _add(ctx, firm, own.waiting)
+    if ctx.rules.queue_shares and (queued := ctx.get((QUEUE, customer.id))):
+        _add(ctx, customer.custodian, -queued.waiting)
+        _add(ctx, firm, queued.waiting)
 
 
 def count_waiting(ctx: TxContext) -> None:
-    """Count what already waits when an upgrade introduces the shares."""
+    """Compute the first shares from the waiting entries, when an upgrade introduces shares."""
     parties = [ctx.existing((PAYMENT, id_)).payer for id_ in ctx.group("queued")]
     # The index of matched trades lacks those of this block, so look at all live ones.
     for member in ctx.group("trades"):

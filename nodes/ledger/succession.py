@@ -1,8 +1,9 @@
-"""The genesis of a chain that continues the state of a retired one.
+"""Builds the genesis of a chain that continues the state of a retired one, its *predecessor*.
 
 The genesis holds the predecessor's last state unchanged, so its root can be compared with the last
-block's. The opening state differs from it in the validator set and in replaced party keys. Heights
-and request numbers begin again: a request names its chain, so none of the predecessor can execute.
+block's. The new chain's state at height 0 differs only in the validator set and in replaced party
+keys. Heights and request numbers begin again. That is safe because each request names its chain, so
+the predecessor's requests can't be replayed.
 """
 
 from __future__ import annotations
@@ -65,8 +66,8 @@ def opening_balances(genesis: Genesis) -> dict[tuple[str, str, str], int]:
         place = (balance.account, balance.asset, balance.partition)
         opening[place] = opening.get(place, 0) + balance.amount
     if genesis.predecessor:
-        held = of_kind(first_state(genesis).values, kinds.BALANCE)
-        opening |= by_partition((key[1], key[2], balance) for key, balance in held)
+        balances = of_kind(first_state(genesis).values, kinds.BALANCE)
+        opening |= by_partition((key[1], key[2], balance) for key, balance in balances)
     return opening
 
 
@@ -76,12 +77,12 @@ def _entries(last: Predecessor) -> Entries:
 
 @lru_cache(maxsize=2)
 def _inherited_state(genesis: Genesis) -> State:
+    """The predecessor's last state, with the new genesis' validators and party keys."""
     assert genesis.predecessor
     if problems := genesis.problems():
         raise ValueError("; ".join(problems))
-    values = Entries(
-        it for it in _entries(genesis.predecessor).items() if it[0][0] != kinds.COMMITTEE
-    )
+    inherited = _entries(genesis.predecessor).items()
+    values = Entries((key, value) for key, value in inherited if key[0] != kinds.COMMITTEE)
     for party in genesis.parties:
         before = values.get((kinds.PARTY, party.id))
         if before is not None and before.public_key != party.public_key:

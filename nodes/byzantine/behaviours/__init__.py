@@ -1,10 +1,11 @@
-"""The shipped behaviours. To add one:
+"""The registry of built-in Byzantine behaviours (attacks). To add one:
 
 1. Write a module with a ``Behaviour`` that changes events and effects, or a ``Rewriter`` that
-   replaces single messages. Add it at the end of the list here. Honest code must have no branch for
-   it.
-2. Add a row to ``DAMAGE`` in ``tests/simulation/attacks/byzantine_cases.py``: the property that it
-   breaks once a defence is removed from the protocol. ``STOPPED_BY`` names the rules that defend.
+   replaces single messages. Add it at the end of the list here. Honest code must have no branch
+   for it.
+2. Add a row to ``DAMAGE`` in ``tests/simulation/attacks/byzantine_cases.py``: the property that
+   it breaks once a defence is removed from the protocol. ``STOPPED_BY`` names the rules that
+   defend.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from typing import Any, Final
 
 from nodes.byzantine.base import Behaviour
 
-# The dashboard's keys and the draws of sweeps follow this order, so a new behaviour comes last.
+# The dashboard's keys and seeded random searches depend on this order, so add new ones at the end.
 _CLASS_NAMES: Final = {
     "accomplice": "Accomplice",
     "bad-block-time": "BadBlockTime",

@@ -24,7 +24,7 @@ class Accomplice(Rewriter):
     NAME = "accomplice"
     DEED = "voted for both sides of a conflict"
     SAMPLING = Sampling(Drawn.NEVER)  # it matters only beyond f Byzantine validators
-    STOPPED_BY = (1, 34)
+    STOPPED_BY = (1, 34)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Vote,)
     CONFLICTS = True
     NO_ATTACK = "it never voted for two batches"
@@ -33,7 +33,9 @@ class Accomplice(Rewriter):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._given: dict[tuple[NodeId, View, Sequence, Digest], None] = {}
+        """The (peer, view, sequence, digest) that were answered with votes, oldest first."""
         self._due: list[tuple[NodeId, Message]] = []
+        """The votes to send next, each with its receiver."""
 
     def hear(self, message: Message) -> None:
         if not isinstance(message, Statement):
@@ -51,5 +53,6 @@ class Accomplice(Rewriter):
         return [*rewritten, *(Send(to, vote) for to, vote in due)]
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
-        mine = isinstance(message, Vote) and message.sender == self.attacker.id
-        return [] if mine else [message]
+        # Drop the honest node's own votes; ``hear`` has made others to replace them.
+        is_own_vote = isinstance(message, Vote) and message.sender == self.attacker.id
+        return [] if is_own_vote else [message]

@@ -45,10 +45,12 @@ RECENT_VALUES: Final = 6
 RECENT_PACKETS: Final = 64
 """The number of its own messages that the attacker keeps for replays."""
 SILENT: Final = 200_000
-"""Probability (ppm) that the attacker sends nothing in a term that it leads."""
+"""Probability, in parts per million (ppm), that the attacker sends nothing in a term (view) that it
+leads."""
 RIVAL: Final = 500_000
-"""Probability (ppm) that it replaces the first token of such a term by a new one. The tokens that
-it has seen are mostly decided, so a receiver would refuse them before it consults its lock."""
+"""Probability (ppm) that the attacker, as the leader, replaces its term's first *token* (the string
+that stands for a batch) by a new one, its *rival*. The tokens that it has seen are mostly decided,
+so a receiver would refuse them without reaching the checks under test."""
 REDRAWN: Final = (0, 300_000, PPM, PPM)
 """The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
 VARIANTS: Final = 4
@@ -90,6 +92,7 @@ class AlterMessages(Behaviour):
         self._latest: Final[dict[str, Packet]] = {}
         """The attacker's last message with mutable fields, by kind."""
         self._values: Final[dict[str, deque[Any]]] = {}
+        """The recent values of each mutable field, from any validator."""
         self._ranges: Mapping[str, tuple[int, int]] = {}
         self._names: Final[dict[Key, str]] = {}
         """The name of the mutable field that a key stands for inside a vote or certificate."""
@@ -105,10 +108,10 @@ class AlterMessages(Behaviour):
             or message.sender == self.attacker.id
         ):
             return
-        theirs, own = self._learn(message), self._latest.get(message.KIND)
-        if own is not None and self._plan.echoes and self._is_targeted(message):
+        peer_values, own_packet = self._learn(message), self._latest.get(message.KIND)
+        if own_packet is not None and self._plan.echoes and self._is_targeted(message):
             for to in self._plan.receivers:
-                self._echoes += self._send(own, to, theirs, f"echoes {message.sender}")
+                self._echoes += self._send(own_packet, to, peer_values, f"echoes {message.sender}")
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done, self._echoes = self._echoes, []
@@ -125,6 +128,7 @@ class AlterMessages(Behaviour):
         return done
 
     def _rewrite(self, send: Send, packet: Packet) -> Iterator[Effect]:
+        """Yield the effects that replace the sending of one of the attacker's own packets."""
         values = self._learn(packet)
         self._revise((packet.sequence, packet.view))
         plan = self._plan
@@ -138,7 +142,7 @@ class AlterMessages(Behaviour):
             return
         altered = {name: self._altered(plan, name, value) for name, value in values.items()}
         forger = self._forger_of(packet)
-        if any(forger.occur_in(packet.mutable[name][-1], it) for name, it in values.items()):
+        if any(forger.occur_in(packet.mutable[name][-1], field) for name, field in values.items()):
             if self.attacker.options.changes:
                 names = [name for name in values if plan.build(name, name)]
                 altered |= self._rebuilt(plan, packet, names)
@@ -147,9 +151,9 @@ class AlterMessages(Behaviour):
                     yield from self._send(packet, send.to, variant, "alters")
         if rivals := self._rivals_for(packet, values):
             altered = values | rivals
-        false = self._send(packet, send.to, altered, "alters") if altered != values else []
-        yield from false
-        if plan.adds_original or (not false and (values or not plan.withholds)):
+        forged_sends = self._send(packet, send.to, altered, "alters") if altered != values else []
+        yield from forged_sends
+        if plan.adds_original or (not forged_sends and (values or not plan.withholds)):
             yield send
         if plan.replays:
             yield from self._send(self._recent(self._sent), send.to, {}, "replays")
@@ -161,8 +165,8 @@ class AlterMessages(Behaviour):
         rivals = self._rivals or dict(packet.rivals)
         forger, changed = self._forger_of(packet), {}
         for name, value in values.items():
-            if (false := forger.with_rivals(packet.mutable[name], value, rivals)) != value:
-                changed[name] = false
+            if (forged := forger.with_rivals(packet.mutable[name], value, rivals)) != value:
+                changed[name] = forged
         if changed:
             self._rivals = rivals
         return changed
@@ -174,9 +178,9 @@ class AlterMessages(Behaviour):
         """
         variants, draws = [values], self.attacker.draws
         nested = [name for name, value in values.items() if isinstance(value, dict | list)]
-        words = [name for name, value in values.items() if isinstance(value, str | None)]
+        text_fields = [name for name, value in values.items() if isinstance(value, str | None)]
         for _ in range(VARIANTS):
-            fields = draws.pick(([], words, [*values], [*self._values]))
+            fields = draws.pick(([], text_fields, [*values], [*self._values]))
             plan = Plan(self.attacker, fields, packet.view)
             variant = values | ({} if plan.drawn(EXTRA) else self._rebuilt(plan, packet, nested))
             for name, value in () if plan.drawn(EXTRA) else values.items():
@@ -185,24 +189,27 @@ class AlterMessages(Behaviour):
             if variant not in variants:
                 variants.append(variant)
         rebased = self._rebased(values, draws.pick(nested))
-        return variants[1:] + [rebased] * (rebased not in variants)
+        if rebased not in variants:
+            variants.append(rebased)
+        return variants[1:]  # the first has the true values
 
     def _rebased(self, values: dict[str, Any], name: str) -> dict[str, Any]:
         """Put another true value into the field ``name``, and adapt the fields that repeat a part
         of it. A proposal then builds on an older certificate and names that block as its parent."""
-        others = [it for it in self._values[name] if it and it != values[name]]
+        others = [seen for seen in self._values[name] if seen and seen != values[name]]
         if not others:
             return values
         other = self._recent(others)
         changes = differences(values[name], other)
         kinds = self.attacker.draws.pick(((str,), (str, int)))  # numbers may be equal by chance
-        adapted = {key: changes.get(it, it) for key, it in values.items() if type(it) in kinds}
+        adapted = {key: changes.get(old, old) for key, old in values.items() if type(old) in kinds}
         return values | adapted | {name: other}
 
     def _rebuilt(self, plan: Plan, packet: Packet, names: list[str]) -> dict[str, Any]:
         """The fields ``names`` with false certificates, whose own votes change as ``plan`` says."""
         # A certificate may have another key for what the message calls its value or parent.
-        named = {it: name for name, it in packet.mutable_values().items() if isinstance(it, str)}
+        fields = packet.mutable_values().items()
+        named = {value: name for name, value in fields if isinstance(value, str)}
 
         def alter(key: Key, value: Any) -> Any:
             name = named.get(value) or self._names.get(key)
@@ -217,7 +224,7 @@ class AlterMessages(Behaviour):
         return rebuilt
 
     def _forger_of(self, packet: Packet) -> Forger:
-        """The attacker's forger, which has then learnt the signatures in ``packet``."""
+        """Return the attacker's ``Forger``, after showing it the signatures in ``packet``."""
         attacker = self.attacker
         if self._forger is None:
             layout = Layout(packet.signer_keys, attacker.committee.ids)
@@ -233,7 +240,7 @@ class AlterMessages(Behaviour):
         is_redrawn = is_new and self.attacker.draws.chance(self._redrawn_ppm)
         if is_redrawn or len(self._values) > self._planned_fields:
             # Values that aren't numbers are mostly what is voted on, so they count twice.
-            fields = [*self._values, *(it for it in self._values if not self._numbers(it))]
+            fields = [*self._values, *(name for name in self._values if not self._numbers(name))]
             self._plan = Plan(self.attacker, fields, round_[1])
             self._planned_fields = len(self._values)
 
@@ -256,6 +263,7 @@ class AlterMessages(Behaviour):
         return values
 
     def _altered(self, plan: Plan, name: str, value: Any) -> Any:
+        """Apply the plan's change for the field ``name`` to ``value``, if there is one."""
         match operation := plan.operation(name, value, has_range=name in self._ranges):
             case "next" | "previous" | "far" | "min" | "max":
                 limits = self._ranges.get(name)
@@ -270,6 +278,7 @@ class AlterMessages(Behaviour):
         return [value for value in self._values[name] if type(value) is int]
 
     def _substitute(self, plan: Plan, name: str, value: Any) -> Any:
+        """Another recently seen value of the field; within a plan, always the same one."""
         if isinstance(value, bool):
             return not value
         key, substitutes = (name, msgspec.json.encode(value)), plan.substitutes

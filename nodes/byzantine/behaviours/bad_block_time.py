@@ -24,17 +24,17 @@ class BadBlockTime(OwnProposals):
     SAMPLING = Sampling(
         Drawn.SOMETIMES, chances_ppm=(0, ALWAYS // 2, ALWAYS), delay_quarters=(1, 16, 64)
     )
-    STOPPED_BY = (8,)
+    STOPPED_BY = (8,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        given = attacker.parameters
-        ahead_us = given.clock_drift_us + 3 * given.request_timeout_us
+        parameters = attacker.parameters
+        ahead_us = parameters.clock_drift_us + 3 * parameters.request_timeout_us
         self._ahead_us = attacker.options.delay_us or ahead_us
 
     def proposed(self, batch: Batch) -> Batch:
-        past = self.attacker.draws.chance(self.attacker.options.chance_ppm)
-        time_us = 0 if past else batch.time_us + self._ahead_us
+        is_past = self.attacker.draws.chance(self.attacker.options.chance_ppm)
+        time_us = 0 if is_past else batch.time_us + self._ahead_us
         return msgspec.structs.replace(batch, time_us=time_us)

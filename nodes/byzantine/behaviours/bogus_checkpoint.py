@@ -23,7 +23,7 @@ class BogusCheckpoint(Rewriter):
     NAME = "bogus-checkpoint"
     DEED = "signed false summaries of the ledger"
     OPTIONS = ("groups", "chance")
-    STOPPED_BY = (10, 22)
+    STOPPED_BY = (10, 22)  # the numbered PBFT rules that defend against it
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker
@@ -46,16 +46,17 @@ class BogusCheckpoint(Rewriter):
         if not isinstance(message, Checkpoint) or message.sender != attacker.id:
             return [message]
         first, _ = attacker.halves()
-        which = b"" if attacker.options.groups == () else bytes([to in first])
-        return [self._vote(message.epoch, message.sequence, which)]
+        # With groups, each group gets another false digest; ``salt`` makes the difference.
+        salt = b"" if attacker.options.groups == () else bytes([to in first])
+        return [self._vote(message.epoch, message.sequence, salt)]
 
-    def _vote(self, epoch: int, sequence: Sequence, which: bytes) -> Checkpoint:
+    def _vote(self, epoch: int, sequence: Sequence, salt: bytes) -> Checkpoint:
         attacker = self.attacker
-        digest = self._state(epoch, sequence, which).digest
+        digest = self._state(epoch, sequence, salt).digest
         return attacker.sign(Checkpoint(attacker.chain, epoch, attacker.id, sequence, digest))
 
-    def _state(self, epoch: int, sequence: Sequence, which: bytes) -> CheckpointState:
-        invented = digest_of("invented-state", sequence, which)
+    def _state(self, epoch: int, sequence: Sequence, salt: bytes) -> CheckpointState:
+        invented = digest_of("invented-state", sequence, salt)
         members = self.attacker.committee.members
         return CheckpointState(sequence, invented, invented, epoch, members)
 
@@ -63,12 +64,13 @@ class BogusCheckpoint(Rewriter):
         """Forge a CHECKPOINT or STATE-PROOF for a future sequence."""
         attacker = self.attacker
         leap = attacker.draws.pick(LEAPS)
-        _, here = message.slot()
-        sequence = (here // self._interval + leap) * self._interval
+        _, current = message.slot()
+        sequence = (current // self._interval + leap) * self._interval
         if attacker.draws.chance(500_000):
             return self._vote(message.epoch, sequence, b"")
         state = self._state(message.epoch, sequence, b"")
         head = (attacker.chain, message.epoch)
+        # The proof names a quorum, but the attacker's key makes all its signatures.
         proof = tuple(
             attacker.sign(Checkpoint(*head, id_, sequence, state.digest))
             for id_ in attacker.committee.ids[: attacker.committee.quorum]

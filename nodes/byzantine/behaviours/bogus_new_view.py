@@ -13,7 +13,8 @@ from nodes.byzantine.sampling import Sampling
 MAX_REMEMBERED = 64
 """Maximum number of views whose forgery is remembered."""
 _ALONE = 3
-"""The kind of forgery whose quorum consists of the attacker's own VIEW-CHANGE, repeated."""
+"""The last of four kinds of forgery: the quorum consists of the attacker's own VIEW-CHANGE,
+repeated. Kind 0 makes one re-proposal null, 1 omits the last, and 2 omits all."""
 
 
 class BogusNewView(Rewriter):
@@ -27,7 +28,7 @@ class BogusNewView(Rewriter):
     NAME = "bogus-new-view"
     DEED = "tried to take over as leader with an invalid message"
     SAMPLING = Sampling(weight=2, first_view=1)  # view 0 has no NEW-VIEW to forge
-    STOPPED_BY = (15, 33)
+    STOPPED_BY = (15, 33)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     ATTACKS_WITH = (NewView,)
     NO_ATTACK = "it led, but falsified no NEW-VIEW"
@@ -37,14 +38,15 @@ class BogusNewView(Rewriter):
         self._kinds: dict[View, int] = {}
         self._forged: dict[View, NewView] = {}
         self._stripped: dict[View, ViewChange] = {}
+        """The attacker's own VIEW-CHANGE without its prepared certificates, by view."""
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
-        mine = isinstance(message, ViewChange | NewView) and message.sender == self.attacker.id
-        if mine and isinstance(message, ViewChange) and self._kind(message.view) == _ALONE:
+        is_own = isinstance(message, ViewChange | NewView) and message.sender == self.attacker.id
+        if is_own and isinstance(message, ViewChange) and self._kind(message.view) == _ALONE:
             if message.view not in self._stripped:
                 self._stripped[message.view] = self.attacker.sign(message, prepared=())
             return [self._stripped[message.view]]
-        if mine and isinstance(message, NewView):
+        if is_own and isinstance(message, NewView):
             if message.view not in self._forged:
                 self._forged[message.view] = self.attacker.sign(self._forge(message))
             forged = self._forged[message.view]
@@ -62,15 +64,15 @@ class BogusNewView(Rewriter):
         return self._kinds[view]
 
     def _forge(self, honest: NewView) -> NewView:
-        kind, offered = self._kind(honest.view), honest.pre_prepares
+        kind, reproposals = self._kind(honest.view), honest.pre_prepares
         own = self._stripped.get(honest.view)
         if kind == _ALONE and own is not None:
             alone = ((own.sender, own.digest_bytes),) * len(honest.view_changes)
             return msgspec.structs.replace(honest, view_changes=alone, pre_prepares=())
-        if kind == 0 and offered:
-            place = self.attacker.draws.below(len(offered))
-            null = msgspec.structs.replace(offered[place], digest=NULL_DIGEST)
-            changed = (*offered[:place], self.attacker.sign(null), *offered[place + 1 :])
+        if kind == 0 and reproposals:
+            place = self.attacker.draws.below(len(reproposals))
+            null = msgspec.structs.replace(reproposals[place], digest=NULL_DIGEST)
+            changed = (*reproposals[:place], self.attacker.sign(null), *reproposals[place + 1 :])
             return msgspec.structs.replace(honest, pre_prepares=changed)
-        kept = offered[:-1] if kind == 1 else ()
-        return msgspec.structs.replace(honest, pre_prepares=kept)
+        remaining = reproposals[:-1] if kind == 1 else ()
+        return msgspec.structs.replace(honest, pre_prepares=remaining)

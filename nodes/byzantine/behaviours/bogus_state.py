@@ -36,7 +36,7 @@ class BogusState(Rewriter):
     DEED = "served forged pieces of the ledger"
     OPTIONS = ("chance", "changes")
     SAMPLING = Sampling(chances_ppm=(ALWAYS,))  # a transfer has few pieces
-    STOPPED_BY = (22,)
+    STOPPED_BY = (22,)  # the numbered PBFT rules that defend against it
     CHANGES = (SHAPE,)
     IDLE = "it served no state, or no response was drawn for forgery"
 
@@ -48,6 +48,7 @@ class BogusState(Rewriter):
         draws = self.attacker.draws
         if not draws.chance(self.attacker.options.chance_ppm):
             return [message]
+        # One time in eight, send undecodable bytes: 0xc1 is never valid in MessagePack.
         if not draws.below(8):
             piece = message.piece[: draws.below(len(message.piece))] + b"\xc1"
         elif message.path == HEADER and (header := decoded(message.piece, HEADERS)):

@@ -42,7 +42,7 @@ class BogusViewChange(Rewriter):
     DEED = "sent false calls for a new leader"
     OPTIONS = ("chance",)
     SAMPLING = Sampling(chances_ppm=SELDOM_TO_ALWAYS)
-    STOPPED_BY = (13, 19)
+    STOPPED_BY = (13, 19)  # the numbered PBFT rules that defend against it
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -55,6 +55,7 @@ class BogusViewChange(Rewriter):
             if not isinstance(message, Status | Prepare | Commit):
                 continue
             if attacker.draws.chance(attacker.options.chance_ppm):
+                # Mostly call for the next view, and otherwise for one 2 or 3 views ahead.
                 ahead = 1 if attacker.draws.chance(750_000) else 2 + attacker.draws.below(2)
                 head = (attacker.chain, message.epoch, attacker.id)
                 # This is valid, because stable checkpoint 0 needs no proof.
@@ -81,6 +82,8 @@ class BogusViewChange(Rewriter):
         return self._forged[message.view]
 
     def _invent(self, message: ViewChange) -> ViewChange:
+        """Falsify ``message`` in one of four ways: without certificates, with a false stable
+        checkpoint, or with invented certificates of its own votes or of forged ones."""
         kind = self.attacker.draws.below(4)
         if kind == 0:
             return self.attacker.sign(message, prepared=())

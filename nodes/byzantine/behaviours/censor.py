@@ -24,7 +24,7 @@ class Censor(Behaviour):
     OPTIONS = ("clients", "transactions")
     SAMPLING = Sampling(Drawn.SOMETIMES)
     CENSORS = True
-    STOPPED_BY = (18, 21)
+    STOPPED_BY = (18, 21)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
     IDLE = "no transaction that it targets reached it while it led"

@@ -31,7 +31,7 @@ class Collude(Rewriter):
     SHARES_KEYS = True
     VOTES_FOR_ALL = True
     NEEDS_PARTNER = True
-    STOPPED_BY = (1, 34)
+    STOPPED_BY = (1, 34)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Statement,)
     CONFLICTS = True
     NO_ATTACK = "its key never signed two batches"
@@ -48,8 +48,11 @@ class Collude(Rewriter):
             return []  # the leader votes for all
         if isinstance(message, Proposal) and message.batch is not None:
             variants = self._variants_for(message, message.batch)
-            heard = [place for place, group in enumerate(self._groups()) if to in group] or [0]
-            return [forged for place in heard for forged in variants[place]]
+            # A peer in neither group gets the first batch.
+            group_indexes = [
+                place for place, group in enumerate(self._groups()) if to in group
+            ] or [0]
+            return [forged for place in group_indexes for forged in variants[place]]
         return [message]
 
     def _is_ours(self, message: Message) -> bool:

@@ -21,7 +21,7 @@ class ConflictingVotes(Rewriter):
 
     NAME = "conflicting-votes"
     DEED = "signed conflicting votes"
-    STOPPED_BY = (4, 5, 33)
+    STOPPED_BY = (4, 5, 33)  # the numbered PBFT rules that defend against it
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:

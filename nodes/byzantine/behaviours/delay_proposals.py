@@ -27,13 +27,14 @@ class DelayProposals(Behaviour):
     OPTIONS = ("delay",)
     SAMPLING = Sampling(Drawn.SOMETIMES, delay_quarters=(2, 3, 5))  # within and beyond the time-out
     READS_MESSAGES = False
-    STOPPED_BY = (18, 20)
+    STOPPED_BY = (18, 20)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         default_us = attacker.parameters.request_timeout_us * 3 // 4
+        # ``changes[1:]`` are the messages that open a view, such as PBFT's NEW-VIEW.
         self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
         if attacker.protocol.opaque:  # any message may be a proposal
             self._proposals = attacker.protocol.messages
@@ -62,13 +63,16 @@ class DelayProposals(Behaviour):
         return effects
 
     def _is_kept(self, now_us: int, effect: Effect) -> bool:
+        """Queue ``effect`` if it sends one of the attacker's proposals; return whether it does."""
         if not isinstance(effect, Send | Broadcast):
             return False
         message = effect.message
-        mine = isinstance(message, self._proposals) and message.sender == self.attacker.id
-        if mine:
+        is_own_proposal = (
+            isinstance(message, self._proposals) and message.sender == self.attacker.id
+        )
+        if is_own_proposal:
             self._kept.append((now_us + self._delay_us, effect))
-        return mine
+        return is_own_proposal
 
     def _due(self, now_us: int) -> Iterable[Effect]:
         while self._kept and self._kept[0][0] <= now_us:

@@ -41,7 +41,7 @@ class Equivocate(Rewriter):
     DEED = "sent conflicting proposals to different validators"
     OPTIONS = ("groups", "changes")
     SAMPLING = Sampling(weight=2, varies=("groups", "changes"), groups_overlap=True)
-    STOPPED_BY = (1, 33)
+    STOPPED_BY = (1, 33)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     ATTACKS_WITH = (Proposal, NewView)
     CONFLICTS = True
@@ -52,6 +52,7 @@ class Equivocate(Rewriter):
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
         self._conflicting: dict[tuple[View, Sequence], Digest] = {}
+        """The digest that the second group was shown, for each slot."""
         self._view_changes: dict[Digest, ViewChange] = {}
         """The VIEW-CHANGEs for the latest view, by message digest."""
 
@@ -76,6 +77,7 @@ class Equivocate(Rewriter):
         return [message]
 
     def _propose(self, honest: Proposal, batch: Batch, conflicting: bool) -> list[Message]:
+        """The proposal and votes for one group: of the honest batch, or a ``conflicting`` one."""
         if honest.sender != self.attacker.id or not batch.requests:
             return [honest]
         shown = batch
@@ -93,13 +95,13 @@ class Equivocate(Rewriter):
 
     def _open(self, honest: NewView) -> list[Message]:
         """Build a conflicting NEW-VIEW, with its altered VIEW-CHANGE and the attacker's votes."""
-        me = self.attacker
+        attacker = self.attacker
         changes = [self._view_changes.get(digest) for _, digest in honest.view_changes]
-        own = next((change for change in changes if change and change.sender == me.id), None)
-        if honest.sender != me.id or own is None or not own.prepared or None in changes:
+        own = next((change for change in changes if change and change.sender == attacker.id), None)
+        if honest.sender != attacker.id or own is None or not own.prepared or None in changes:
             return [honest]
-        stripped = me.sign(own, prepared=())
+        stripped = attacker.sign(own, prepared=())
         shown = [stripped if change is own else change for change in changes if change is not None]
-        other = me.opened(honest.view, shown)
-        votes = [vote for proposal in other.pre_prepares for vote in me.votes_for(proposal)]
+        other = attacker.opened(honest.view, shown)
+        votes = [vote for proposal in other.pre_prepares for vote in attacker.votes_for(proposal)]
         return [other, stripped, *votes]

@@ -26,7 +26,7 @@ class FakePayment(Coalition):
     NAME = "fake-payment"
     DEED = "sent false confirmations"
     DEFAULT_TYPES = PAYMENTS
-    STOPPED_BY = (31,)
+    STOPPED_BY = (31,)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Reply,)
     ONLY_DECEIVES_CLIENTS = True
 

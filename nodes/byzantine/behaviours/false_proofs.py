@@ -37,7 +37,7 @@ class FalseProofs(Rewriter):
     DEED = "sent forged proofs to an observer"
     OPTIONS = ("types", "chance", "changes")
     SAMPLING = Sampling(Drawn.NEVER)  # it needs a light observer
-    STOPPED_BY = (29,)
+    STOPPED_BY = (29,)  # the numbered PBFT rules that defend against it
     CHANGES = (SHAPE,)
     IDLE = "it served no light observer, or no response was drawn for forgery"
 
@@ -61,7 +61,9 @@ class FalseProofs(Rewriter):
         if SHAPE not in self.attacker.options.changes:
             return [self.attacker.sign(draws.pick(forgeries)(message))]
         if isinstance(message, ReceiptProof) and message.first < message.through:
-            first = tuple(each for each in message.receipts if each.height == message.first)
+            first = tuple(
+                receipt for receipt in message.receipts if receipt.height == message.first
+            )
             return [self.attacker.sign(message, through=message.first, receipts=first)]
         return [*malformed(message), message]
 
@@ -109,8 +111,8 @@ class FalseProofs(Rewriter):
 
     def _richer(self, answer: BalanceProof) -> Message:
         """Add a million minor units to the balance."""
-        held = decoded(answer.value, _BALANCES) or Balance()
-        more = value_bytes(msgspec.structs.replace(held, free=held.free + _MILLION))
+        balance = decoded(answer.value, _BALANCES) or Balance()
+        more = value_bytes(msgspec.structs.replace(balance, free=balance.free + _MILLION))
         return msgspec.structs.replace(answer, value=more)
 
     def _other_account(self, answer: BalanceProof) -> Message:

@@ -33,7 +33,7 @@ class FalseReply(Behaviour):
     SAMPLING = Sampling(Drawn.SOMETIMES)
     READS_MESSAGES = False
     ONLY_DECEIVES_CLIENTS = True
-    STOPPED_BY = (31,)
+    STOPPED_BY = (31,)  # the numbered PBFT rules that defend against it
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
@@ -41,6 +41,7 @@ class FalseReply(Behaviour):
         self._answered: dict[tuple[NodeId, int], None] = {}
         self._replies: list[Effect] = []
         self._view = 0
+        """The highest view seen in a proposal."""
 
     def hear(self, message: Message) -> None:
         if isinstance(message, Request):

@@ -20,7 +20,7 @@ class ForgePayment(OwnProposals):
     NAME = "forge-payment"
     DEED = "forged payments"
     SAMPLING = Sampling(Drawn.NEVER)  # it attacks the ledger's check of keys, not consensus
-    STOPPED_BY = (3,)
+    STOPPED_BY = (3,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
     IDLE = "it led, and proposed no transfer"

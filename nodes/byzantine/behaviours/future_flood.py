@@ -33,7 +33,7 @@ class FutureFlood(Behaviour):
     DEED = "flooded the others with messages for future decisions"
     OPTIONS = ("receivers",)
     SAMPLING = Sampling(Drawn.RARELY)
-    STOPPED_BY = (32,)
+    STOPPED_BY = (32,)  # the numbered PBFT rules that defend against it
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -58,6 +58,8 @@ class FutureFlood(Behaviour):
         return [*effects, *(Broadcast(targets, message) for message in burst)]
 
     def _burst(self, here: Statement) -> list[Message]:
+        """Build the next burst, for slots ahead of the attacker's latest message ``here``."""
+        # Turns 0 and 1 flood later views, 2 the next epoch, and 3 later sequences.
         turn = self._bursts % 4
         messages: list[Message] = []
         for index in range(BURST):

@@ -30,7 +30,7 @@ class MutateRound(Rewriter):
     OPTIONS = ("receivers", "types", "view", "field", "step")
     SAMPLING = Sampling(Drawn.NEVER)  # the strategy byzzfuzz aims it at single rounds
     ALTERS_OR_DROPS = True
-    STOPPED_BY = (2, 3, 13, 15)
+    STOPPED_BY = (2, 3, 13, 15)  # the numbered PBFT rules that defend against it
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options = self.attacker.options
@@ -49,6 +49,7 @@ class MutateRound(Rewriter):
 
 
 def _number(message: Message, field: str, step: int) -> Message | None:
+    """Add ``step`` to a numeric field, stopping at 0."""
     if field not in message.__struct_fields__ or getattr(message, field) is None:
         return None
     return replace(message, **{field: max(0, getattr(message, field) + step)})

@@ -16,9 +16,10 @@ from nodes.byzantine.base import Rewriter
 from nodes.byzantine.sampling import SELDOM_TO_ALWAYS, Sampling
 
 MAX_REMEMBERED = 64
-"""Maximum number of received messages kept as sources for splicing."""
+"""Maximum number of received messages that are kept, to copy fields from."""
 RECENT_VOTES = 8
-"""Number of recent votes kept for retyping; older ones can no longer affect a quorum."""
+"""Number of recent votes that are kept, to resend as another type of vote. Older ones can no longer
+affect a quorum."""
 
 
 class RandomMutation(Rewriter):
@@ -28,7 +29,7 @@ class RandomMutation(Rewriter):
     DEED = "sent randomly altered messages"
     OPTIONS = ("chance",)
     SAMPLING = Sampling(weight=2, chances_ppm=SELDOM_TO_ALWAYS)
-    STOPPED_BY = (2, 3, 29, 32)
+    STOPPED_BY = (2, 3, 29, 32)  # the numbered PBFT rules that defend against it
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -68,7 +69,7 @@ class RandomMutation(Rewriter):
         """Shift one numeric field by up to two, or replace the digest."""
         draws = self.attacker.draws
         fields = ("view", "sequence", "stable", "executed", "digest")
-        names = [n for n in fields if n in message.__struct_fields__]
+        names = [name for name in fields if name in message.__struct_fields__]
         if not names:
             return None
         name = draws.pick(names)
@@ -120,7 +121,8 @@ class RandomMutation(Rewriter):
             return None
         donor = self.attacker.draws.pick(donors)
         fields = msgspec.structs.asdict(message)
-        name = self.attacker.draws.pick([it for it in fields if fields[it] is not msgspec.UNSET])
+        set_fields = [field for field in fields if fields[field] is not msgspec.UNSET]
+        name = self.attacker.draws.pick(set_fields)
         spliced = msgspec.structs.replace(message, **{name: getattr(donor, name)})
         return self._sign_or_not(spliced)
 

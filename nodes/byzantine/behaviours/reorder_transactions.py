@@ -22,13 +22,14 @@ class ReorderTransactions(OwnProposals):
     OPTIONS = ("clients", "transactions")
     SAMPLING = Sampling(Drawn.SOMETIMES)
     REORDERS = True
-    STOPPED_BY = (30,)
+    STOPPED_BY = (30,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
     IDLE = "it led, and reordering changed none of its batches"
 
     def proposed(self, batch: Batch) -> Batch:
         options = self.attacker.options
+        # Without either option ``is_target`` selects all requests, but here none comes first.
         named = bool(options.clients or options.transactions)
         first = [r for r in batch.requests if named and self.is_target(r)]
         rest = [r for r in batch.requests if not (named and self.is_target(r))]

@@ -65,7 +65,7 @@ class ReplayProofs(Rewriter):
     DEED = "forged the proofs inside messages"
     OPTIONS = ("chance",)
     SAMPLING = Sampling(Drawn.IN_ADDITION)
-    STOPPED_BY = (2, 5, 10, 13, 17, 27)
+    STOPPED_BY = (2, 5, 10, 13, 17, 27)  # the numbered PBFT rules that defend against it
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
@@ -127,6 +127,7 @@ class ReplayProofs(Rewriter):
             if others:
                 forged: Message = with_list(message, path, others)
                 return attacker.sign(forged)
+        # Of two random changes, prefer the one to the less deeply nested field.
         changes = [attacker.draws.pick(self._changes[message.TYPE]) for _ in range(2)]
         change = min(changes, key=lambda name: name.count("."))
         other = self._archive.nearest((message,), attacker.draws)
@@ -141,6 +142,7 @@ class ReplayProofs(Rewriter):
         return attacker.sign(message, **{k: v + step for k, v in views.items() if v is not None})
 
     def _replacement(self, items: tuple[Message, ...], way: str) -> tuple[Message, ...]:
+        """The list that ``way`` puts in place of ``items``; empty if the archive has none."""
         attacker = self.attacker
         if way == "all":
             return self._archive.nearest(items, attacker.draws)
@@ -160,6 +162,7 @@ class ReplayProofs(Rewriter):
     # -- unsolicited claims --------------------------------------------------------------
 
     def _claims(self, block: Block) -> Iterator[Message]:
+        """Yield false claims about later heights, built from a block that was just executed."""
         attacker, height = self.attacker, block.header.height
         head = (attacker.chain, attacker.committee.epoch, attacker.id)
         real = attacker.sign(CertifiedBatch(*head, height, block.batch, block.certificate))
@@ -179,6 +182,7 @@ class ReplayProofs(Rewriter):
         return tuple(attacker.sign(message, sender=name) for name in names)
 
     def _decided_again(self, real: CertifiedBatch) -> Message:
+        """Claim that the batch of ``real`` was also decided at the next height."""
         sequence = real.sequence + 1
         certificate = replace(real.certificate, sequence=sequence)
         for path, votes in lists_in(certificate):
@@ -187,6 +191,7 @@ class ReplayProofs(Rewriter):
         return replace(real, sequence=sequence, certificate=certificate)
 
     def _stable(self, block: Block) -> Message:
+        """Claim that a checkpoint after ``block`` is stable, with a forged quorum."""
         attacker, committee = self.attacker, self.attacker.committee
         head = (attacker.chain, committee.epoch, attacker.id)
         interval = attacker.parameters.checkpoint_interval
@@ -219,6 +224,8 @@ class ReplayProofs(Rewriter):
         empty = Batch(0, (), attacker.id)
         for view in range(committee.n + 1):
             leads = protocol.leader_of(committee, view, batch.proposer) == attacker.id
+            # In round 0, propose only if another validator leads; in later ones, only as the
+            # leader.
             if leads == bool(view):
                 changes = self._quorum(change(*head, view=view, sequence=height)) if view else ()
                 yield proposal(*head, view, height, empty.digest, batch=empty, changes=changes)

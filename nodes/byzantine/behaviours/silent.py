@@ -16,7 +16,7 @@ class Silent(Behaviour):
     SAMPLING = Sampling(varies=("types",))
     READS_MESSAGES = False
     MUTES = True
-    STOPPED_BY = (18,)
+    STOPPED_BY = (18,)  # the numbered PBFT rules that defend against it
     STEADY = True
     IDLE = "it had no such message to send"
 

@@ -39,7 +39,7 @@ class SpendTwice(Coalition, Rewriter):
     NAME = "spend-twice"
     DEED = "signed two blocks with different payments of one payer"
     DEFAULT_TYPES = PAYMENTS
-    STOPPED_BY = (1, 34)
+    STOPPED_BY = (1, 34)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Statement,)
     CONFLICTS = True
     NO_ATTACK = "no member proposed a block while two payments of one payer were waiting"
@@ -49,7 +49,7 @@ class SpendTwice(Coalition, Rewriter):
         self._payments: Final[dict[str, dict[int, Request]]] = {}
         """Up to two unexecuted payments of each payer, by request number."""
         self._executed: Final[dict[Digest, None]] = {}
-        """The latest executed payments, whose repetitions are not held."""
+        """The digests of recently executed payments, so that a retransmission is not held back."""
         self._heard_us: Final[dict[NodeId, int]] = {}
         """When each validator was last heard from."""
         self._split: Proposal | None = None
@@ -83,8 +83,9 @@ class SpendTwice(Coalition, Rewriter):
         return [Receive(event.now_us, request) for request in ready]
 
     def _open_payments(self, message: Message) -> list[Request]:
+        """The targeted payments in ``message`` that are not executed yet."""
         targets = filter(self.is_target, requests_in(message))
-        return [each for each in targets if each.digest not in self._executed]
+        return [payment for payment in targets if payment.digest not in self._executed]
 
     def _hold(self, payment: Request) -> list[Request]:
         """Note a payment; return its payer's two payments in their order, once there are two."""
@@ -146,6 +147,7 @@ class SpendTwice(Coalition, Rewriter):
         return not self._is_over and self._turn_of(proposal) > self._turn_of(self._split)
 
     def _turn_of(self, proposal: Proposal) -> tuple[int, Sequence, View]:
+        """A key that grows with each change of the leader."""
         height = proposal.sequence if self.attacker.protocol.rounds else 0
         return proposal.epoch, height, proposal.view
 

@@ -26,7 +26,7 @@ class StaleReplay(Behaviour):
     DEED = "sent old messages again"
     OPTIONS = ("chance", "changes")
     SAMPLING = Sampling(varies=("changes",), chances_ppm=SELDOM_TO_ALWAYS)
-    STOPPED_BY = (2, 30)
+    STOPPED_BY = (2, 30)  # the numbered PBFT rules that defend against it
     CHANGES = ("epoch", "view")
 
     def __init__(self, attacker: Attacker) -> None:

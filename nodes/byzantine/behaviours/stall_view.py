@@ -32,7 +32,7 @@ class StallView(Behaviour):
     OPTIONS = ("types", "chance", "delay")
     SAMPLING = Sampling(Drawn.NEVER)  # the strategy stale draws it
     READS_MESSAGES = False
-    STOPPED_BY = (18,)
+    STOPPED_BY = (18,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True  # while it stalls, its alarm keeps the node from being idle
     IDLE = "it led, but stopped at none of its messages"
@@ -43,6 +43,7 @@ class StallView(Behaviour):
         timeout_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
         self._interval_us: Final = attacker.options.delay_us or timeout_us * 3 // 4
         self._follower_types: Final[set[str]] = set()
+        """The message types that the node has sent while it was not the leader."""
         self._repeated: list[Send | Broadcast] = []
         """The sends of the step at which it has stopped; empty while it follows the protocol."""
 
@@ -85,5 +86,6 @@ class StallView(Behaviour):
             return message.is_of(options.types)
         if message.fault_type in self._follower_types:
             return False
+        # A random choice makes this period unlike the last, so the simulator must not skip it.
         self.irregularities += 1
         return self.attacker.draws.chance(options.chance_ppm)

@@ -15,5 +15,5 @@ class RunTwins(Behaviour):
     SAMPLING = Sampling(varies=("groups",))
     READS_MESSAGES = False
     HAS_TWIN = True
-    STOPPED_BY = (1, 24)
+    STOPPED_BY = (1, 24)  # the numbered PBFT rules that defend against it
     IDLE = "its second copy sent nothing"

@@ -24,7 +24,7 @@ class UsurpView(Behaviour):
     DEED = "tried to become the leader out of turn"
     OPTIONS = ("receivers",)
     SAMPLING = Sampling(Drawn.IN_ADDITION)
-    STOPPED_BY = (15,)
+    STOPPED_BY = (15,)  # the numbered PBFT rules that defend against it
     NEEDS = (ViewChange, NewView)
 
     def __init__(self, attacker: Attacker) -> None:
@@ -39,27 +39,27 @@ class UsurpView(Behaviour):
             self._view_changes[message.sender] = message
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        me = self.attacker
+        attacker = self.attacker
         for message in sent(effects):
-            if isinstance(message, ViewChange) and message.sender == me.id:
-                self._view_changes[me.id] = message
-        own = self._view_changes.get(me.id)
+            if isinstance(message, ViewChange) and message.sender == attacker.id:
+                self._view_changes[attacker.id] = message
+        own = self._view_changes.get(attacker.id)
         if own is None or (own.epoch, own.view) <= self._opened:
             return effects
-        committee = me.committee
-        alike = [
+        committee = attacker.committee
+        same_view = [
             vc
             for id_ in committee.ids
             if (vc := self._view_changes.get(id_)) and (vc.epoch, vc.view) == (own.epoch, own.view)
         ]
-        if len(alike) < committee.quorum:
+        if len(same_view) < committee.quorum:
             return effects
         self._opened = (own.epoch, own.view)
-        views = [own.view] if me.leader(own.view) != me.id else []
-        distant = me.next_turn(own.view + 1 + committee.n * (me.draws.pick(TURNS) - 1))
+        views = [own.view] if attacker.leader(own.view) != attacker.id else []
+        distant = attacker.next_turn(own.view + 1 + committee.n * (attacker.draws.pick(TURNS) - 1))
         if distant is not None:
             views.append(distant)
-        to = me.options.receivers or me.peers
-        changes = tuple(alike[: committee.quorum])
-        opened = (me.opened(view, changes) for view in views)
+        to = attacker.options.receivers or attacker.peers
+        changes = tuple(same_view[: committee.quorum])
+        opened = (attacker.opened(view, changes) for view in views)
         return [*effects, *(Broadcast(to, new_view) for new_view in opened)]

@@ -14,5 +14,5 @@ class Veto(Coalition):
 
     NAME = "veto"
     DEED = "tried to keep requests out"
-    STOPPED_BY = (18, 19, 21)
+    STOPPED_BY = (18, 19, 21)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = ()  # taking the lead is only the means

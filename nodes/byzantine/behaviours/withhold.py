@@ -17,7 +17,7 @@ class Withhold(Rewriter):
     OPTIONS = ("receivers", "types")
     SAMPLING = Sampling(varies=("receivers", "types"))
     READS_MESSAGES = False
-    STOPPED_BY = (1, 17)
+    STOPPED_BY = (1, 17)  # the numbered PBFT rules that defend against it
     STEADY = True
     IDLE = "it had no such message to send"
 

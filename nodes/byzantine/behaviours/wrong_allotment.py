@@ -27,7 +27,7 @@ class WrongAllotment(OwnProposals):
     NAME = "wrong-allotment"
     DEED = "forged the allotment of an auction"
     SAMPLING = Sampling(Drawn.NEVER)  # most runs have no auction
-    STOPPED_BY = (3,)
+    STOPPED_BY = (3,)  # the numbered PBFT rules that defend against it
     AS_PRIMARY = True
     STEADY = True
     IDLE = "it led, and proposed no allotment"
@@ -40,6 +40,7 @@ class WrongAllotment(OwnProposals):
         if transaction is None or not isinstance(transaction.body, AuctionAllot):
             return request
         shares = transaction.body.allotments
+        # The first bid gains, the second loses, and all others stay as they are.
         moved = tuple(
             msgspec.structs.replace(share, amount=share.amount + (OFF, -OFF, 0)[min(place, 2)])
             for place, share in enumerate(shares)

@@ -24,7 +24,7 @@ class WrongDigest(Rewriter):
     DEED = "swapped the contents of proposals"
     OPTIONS = ("groups",)
     SAMPLING = Sampling(Drawn.SOMETIMES)
-    STOPPED_BY = (3,)
+    STOPPED_BY = (3,)  # the numbered PBFT rules that defend against it
     ATTACKS_WITH = (Proposal, BatchReply, CertifiedBatch)
     NO_ATTACK = "it swapped no batch"
     STEADY = True

@@ -23,7 +23,7 @@ class WrongField(Behaviour):
     DEED = "sent altered copies of messages"
     OPTIONS = ("receivers", "chance", "changes")
     SAMPLING = Sampling(Drawn.IN_ADDITION)
-    STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
+    STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)  # PBFT rules
 
     @classmethod
     def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
@@ -36,6 +36,7 @@ class WrongField(Behaviour):
         self._sent: dict[type[Message], Message] = {}
         """For each type, the attacker's latest message for a slot other than the current one."""
         self._last: dict[type[Message], Message] = {}
+        """The attacker's latest message of each type."""
         self._changes: dict[str, list[str]] = {}
         """``options.changes`` by type of message."""
         for change in attacker.options.changes:

@@ -1,1 +1,1 @@
-"""The means of forging messages, which behaviours and runs of a protocol alone share."""
+"""Helpers with which Byzantine validators forge messages, in full and in protocol-only runs."""

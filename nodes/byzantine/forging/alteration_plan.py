@@ -14,6 +14,9 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.false_certificates import BUILDS
 from nodes.byzantine.forging.signed_parts import Key
 
+# ``alter-messages`` attacks a user's protocol whose JSON messages chainsim doesn't understand. The
+# protocol declares which fields are *mutable*: the sender's own claims, which it could falsify. A
+# *build* is a way to falsify a certificate; see ``false_certificates``.
 REPLAY: Final = "replay"
 ECHO: Final = "echo"
 ANOTHER: Final = "another"
@@ -68,7 +71,7 @@ class Plan:
         draws, options = attacker.draws, attacker.options
         self._draws: Final = draws
         self._is_given: Final = bool(options.changes)
-        self._operations: Final = dict(it.partition("=")[::2] for it in options.changes)
+        self._operations: Final = dict(change.partition("=")[::2] for change in options.changes)
         count = 0 if self._is_given or not fields else draws.pick(FIELD_COUNTS)
         self._fields: Final = [draws.pick(fields) for _ in range(count)]
         self._kinds: Final[dict[str, bool]] = {}
@@ -92,10 +95,12 @@ class Plan:
         return not self._is_given and self._draws.chance(ppm)
 
     def _some(self, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+        """A random non-empty subset of ``peers``, or else all of them."""
         some = tuple(peer for peer in peers if self.drawn(HALF))
         return some if some and self.drawn(HALF) else peers
 
     def affects(self, kind: str) -> bool:
+        """Whether the plan applies to messages of ``kind``; drawn once for each kind."""
         if kind not in self._kinds:
             self._kinds[kind] = self._is_given or self._draws.chance(AFFECTED)
         return self._kinds[kind]

@@ -1,4 +1,8 @@
-"""Lists of signed messages inside other messages, and an archive of messages to put there."""
+"""Finds and replaces lists of signed messages inside other messages, such as a certificate's votes.
+
+The attack ``replay-proofs`` uses this to swap such a list for genuine messages of another height,
+view or epoch, which it takes from an ``Archive``.
+"""
 
 from __future__ import annotations
 
@@ -74,12 +78,14 @@ class Archive:
         there are too few. Prefer the most similar epoch, view, sequence and digest, as the hardest
         to reject."""
         wanted = _subject(items[0])
-        found: dict[int, list[tuple[Message, ...]]] = {}
+        by_distance: dict[int, list[tuple[Message, ...]]] = {}
         for subject, group in self._kept.get(type(items[0]), {}).items():
+            # The distance is the number of those four fields that differ. At 0 nothing is false.
             distance = sum(map(ne, wanted, subject))
             usable = [m for m in group.values() if len(items) > 1 or m.sender == items[0].sender]
             if distance and len(usable) >= len(items):
-                found.setdefault(distance, []).append(tuple(usable[: len(items)]))
-        if not found:
+                by_distance.setdefault(distance, []).append(tuple(usable[: len(items)]))
+        if not by_distance:
             return ()
-        return draws.pick(found[draws.pick((min(found), draws.pick(sorted(found))))])
+        distance = draws.pick((min(by_distance), draws.pick(sorted(by_distance))))
+        return draws.pick(by_distance[distance])

@@ -16,6 +16,8 @@ from nodes.byzantine.attacker import Draws
 from nodes.byzantine.base import remember
 from nodes.byzantine.forging.signed_parts import Entry, Key, Layout, containers, parts
 
+# The messages are JSON of a user's protocol. A *certificate* is a list or map of signers or votes
+# in such a message (see ``signed_parts``), and its *holder* is the object or list that contains it.
 BUILDS: Final = (
     "own-repeated",
     "own-alone",
@@ -68,7 +70,8 @@ class Certificates:
         self._layout: Final = layout
         self._signatures: Final[dict[tuple[NodeId, bytes], None]] = {}
         self._recent: Final[dict[tuple[Key, ...], deque[dict[Key, Any]]]] = {}
-        """By shape: certificates, each with the fields beside it that its signers have signed."""
+        """Recent certificates by shape (the names of their fields), each with the neighbouring
+        fields that its signers have signed."""
 
     def learn(self, document: Any) -> None:
         """Remember the signatures and certificates in a message."""
@@ -88,7 +91,10 @@ class Certificates:
     def is_forged(self, document: Any) -> bool:
         """Whether a message needs a signature that the attacker can neither make nor copy."""
         signatures = self._layout.signatures(document)
-        return any(it[0] != self._own_id and it not in self._signatures for it in signatures)
+        return any(
+            signature[0] != self._own_id and signature not in self._signatures
+            for signature in signatures
+        )
 
     def falsified(self, value: Any, recipe: Recipe, depth: int = 0) -> Any:
         """Copy a JSON value, rebuild its certificates, and alter what no other node has signed."""
@@ -98,15 +104,21 @@ class Certificates:
         if not result or is_foreign or depth > MAX_DEPTH:
             return value
         certificates = layout.certificates(value)
-        free = [key for key in result if key != signer_key and key not in certificates]
+        # The fields that the attacker may alter without invalidating another validator's signature.
+        alterable = [key for key in result if key != signer_key and key not in certificates]
         for key in certificates:
             result |= self._rebuilt(value, key, recipe, depth)
-            foreign = [it for signer, it in layout.entries(key, result[key]) if signer != own_id]
+            entries = layout.entries(key, result[key])
+            foreign = [item for signer, item in entries if signer != own_id]
             if foreign and key in layout.keys:
-                free = []
+                alterable = []
             elif foreign:  # a field that the votes don't repeat may be what they are about
-                free = [it for it in free if it in parts(foreign[0]) or parts(value[it])]
-        for key in free:
+                alterable = [
+                    field
+                    for field in alterable
+                    if field in parts(foreign[0]) or parts(value[field])
+                ]
+        for key in alterable:
             if isinstance(value[key], dict | list):
                 result[key] = self.falsified(value[key], recipe, depth + 1)
             elif isinstance(value, dict) or signer_key is not None:
@@ -119,9 +131,8 @@ class Certificates:
         entries, quorum = self._layout.entries(key, holder[key]), self._committee.quorum
         if build.startswith("own-"):
             own = self._own(self._draws.pick(entries), recipe, depth)
-            others = [it for it in entries if it[0] != self._own_id][
-                : max(quorum, len(entries)) - 1
-            ]
+            foreign = [entry for entry in entries if entry[0] != self._own_id]
+            others = foreign[: max(quorum, len(entries)) - 1]
             entries = {
                 "own-repeated": [own] * max(quorum, len(entries)),
                 "own-alone": [own],
@@ -137,8 +148,10 @@ class Certificates:
                 return other
             [borrowed] = self._layout.certificates(other).values()
             kept = dict(entries[:1] if build == "mixed" else ())
-            entries = [*kept.items(), *(it for it in borrowed if it[0] not in kept)]
-        return {key: dict(entries) if isinstance(holder[key], dict) else [it for _, it in entries]}
+            entries = [*kept.items(), *(entry for entry in borrowed if entry[0] not in kept)]
+        if isinstance(holder[key], dict):
+            return {key: dict(entries)}
+        return {key: [item for _, item in entries]}
 
     def _own(self, model: Entry, recipe: Recipe, depth: int) -> Entry:
         """An altered entry in the attacker's name, made from any signer's entry."""
@@ -151,7 +164,9 @@ class Certificates:
     def _another(self, holder: Any, key: Key) -> dict[Key, Any]:
         """Pick a different certificate of the same shape; empty if none was seen."""
         same = (parts(holder), {key: holder[key]})
-        others = [it for it in self._alike(holder, key) if it not in same]
+        others = [
+            certificate for certificate in self._alike(holder, key) if certificate not in same
+        ]
         return self._draws.pick(others) if others else {}
 
     def _alike(self, holder: Any, key: Key) -> deque[dict[Key, Any]]:

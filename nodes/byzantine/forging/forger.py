@@ -1,8 +1,9 @@
-"""Forges the JSON messages of an external protocol, within what a Byzantine sender can do.
+"""Forges the JSON messages of a user's external protocol, within what a Byzantine sender can do.
 
-Full runs and runs of the protocol alone choose their lies differently, but both make them here. So
-one place enforces the rules: only mutable fields change, a receiver could parse the result, and
-every signature of another validator is a copy of one that the forger has seen.
+Full runs and protocol-only runs choose their forgeries differently, but both make them here. So one
+place enforces the rules: only *mutable* fields change (those that the protocol declares as the
+sender's own claims), a receiver could parse the result, and every signature of another validator is
+a copy of one that the forger has seen.
 """
 
 from __future__ import annotations
@@ -64,7 +65,8 @@ class Forger(Certificates):
         return field_at(self.falsified(document, recipe), path)
 
     def with_rivals(self, path: Path, value: Any, rivals: Mapping[str, str]) -> Any:
-        """Replace each token in a field by its rival, unless others have signed it there."""
+        """Replace each token (a string that stands for a batch) in a field by its entry in
+        ``rivals``. A field that contains a certificate stays as it is."""
         if self.occur_in(path[-1], value):
             return value
         text = msgspec.json.encode(value).decode()

@@ -1,7 +1,8 @@
-"""Malformed copies of state pieces and of proofs, which a verifier must reject without raising.
+"""Makes malformed copies of state pieces and proofs, which a verifier must reject without raising.
 
-A receiver stops asking a source that has signed a forgery, so a signed one tests a single check.
-These copies keep the original's signature, which proves nothing against their sender.
+The attacks ``bogus-state`` and ``false-proofs`` send them. A receiver stops asking a source that
+has signed a forgery, so a signed copy could test only one check. These copies keep the original's
+signature, which no longer matches, so the receiver can't blame their sender and tries them all.
 """
 
 from __future__ import annotations

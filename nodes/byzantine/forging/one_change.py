@@ -57,13 +57,14 @@ precedes each real message. The values that a field can take depend on its type:
 def changes_of(kind: Any) -> tuple[str, ...]:
     """The names of all single-field corruptions that apply to the message type ``kind``."""
     tag = kind.TYPE
-    found: dict[str, None] = {}
+    names: dict[str, None] = {}
 
     def visit(declared: inspect.Type, name: str) -> None:
         # No encoding gives an empty tuple for one of fixed length.
-        has_pair = any(isinstance(it, inspect.TupleType) for it in getattr(declared, "types", ()))
+        options = getattr(declared, "types", ())
+        has_pair = any(isinstance(option, inspect.TupleType) for option in options)
         if name != tag and not has_pair:
-            found.update(dict.fromkeys(f"{name}={v}" for v in VALUES.get(type(declared), ())))
+            names.update(dict.fromkeys(f"{name}={v}" for v in VALUES.get(type(declared), ())))
         match declared:
             case inspect.StructType(fields=fields):
                 for field in fields:
@@ -80,7 +81,7 @@ def changes_of(kind: Any) -> tuple[str, ...]:
                         visit(option, name)
 
     visit(inspect.type_info(kind), tag)
-    return tuple(found)
+    return tuple(names)
 
 
 def changes_in(protocol: Declaration) -> tuple[str, ...]:
@@ -128,8 +129,12 @@ def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any
         case bytes() if how == "next":
             return digest_of("nobody's", value)
         case tuple() if how != "empty":
-            kept = {"next": (*value, value[-1]), "previous": value[:-1], "reversed": value[::-1]}
-            return kept.get(how, value[:1] * len(value))
+            variants = {
+                "next": (*value, value[-1]),
+                "previous": value[:-1],
+                "reversed": value[::-1],
+            }
+            return variants.get(how, value[:1] * len(value))
         case str() | bytes() | tuple():
             return type(value)()
     return None
@@ -151,8 +156,8 @@ def _with(
     if "digest" in value.__struct_fields__ and getattr(before, "digest", None) == value.digest:
         fields["digest"] = getattr(after, "digest", value.digest)  # match the new batch
     done = msgspec.structs.replace(value, **fields)
-    mine = isinstance(value, Message) and value.sender == attacker.id
-    return attacker.sign(done) if mine and path != (SIGNATURE,) else done
+    is_own = isinstance(value, Message) and value.sender == attacker.id
+    return attacker.sign(done) if is_own and path != (SIGNATURE,) else done
 
 
 def _place(
@@ -162,8 +167,8 @@ def _place(
     prefer an item that the attacker can re-sign, else the last."""
     if not isinstance(items[-1], msgspec.Struct | tuple):
         return int(path[0]), path[1:]
-    mine = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]
-    return (mine[0] if mine else len(items) - 1), path
+    own_indexes = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]
+    return (own_indexes[0] if own_indexes else len(items) - 1), path
 
 
 def _read(value: Any, path: tuple[str, ...]) -> Any:

@@ -64,6 +64,8 @@ class OwnProposals(Rewriter):
         return signed(forged, signer)
 
     def inbound(self, event: Event) -> Iterable[Event]:
+        """Pass the event on. Once a quorum has voted for a substitute batch, also hand the wrapped
+        node that decision, which it can't reach itself because it proposed another batch."""
         yield event
         deciding = self.attacker.protocol.votes[-1]
         if not isinstance(event, Receive) or not isinstance(event.message, deciding):
@@ -100,10 +102,10 @@ class OwnProposals(Rewriter):
         other = self.proposed(batch)
         if other.digest == batch.digest:
             return None
-        me = self.attacker
-        proposal = me.sign(honest, digest=other.digest, batch=other)
-        votes = me.votes_for(proposal)
-        if me.protocol.proposal_votes and len(votes) > 1:
+        attacker = self.attacker
+        proposal = attacker.sign(honest, digest=other.digest, batch=other)
+        votes = attacker.votes_for(proposal)
+        if attacker.protocol.proposal_votes and len(votes) > 1:
             votes = votes[1:]  # the proposal stands for the first
         remember(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
         return self._substitutes[slot]

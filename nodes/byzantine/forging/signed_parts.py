@@ -1,8 +1,13 @@
-"""Finds the votes and certificates in the JSON messages of an external protocol.
+"""Finds the votes and certificates in the JSON messages of a user's external protocol.
 
-The protocol declares the keys under which signers stand. The object that has such a key is what
-they signed. One name there makes the object a vote; a list of names, a map by name or a list of
-votes makes it a joint statement. A list or map of votes under any other key binds nothing else.
+An attacker needs this to know which parts it can't change without forging a signature. The protocol
+declares the keys that name signers. The object that has such a key is what they signed:
+
+    {"round": 3, "by": "v1"}            a vote
+    {"round": 3, "by": ["v1", "v2"]}    a certificate: both signed round 3
+
+The signers may also be a map by name, or a list of votes. A list or map of votes under any other
+key is a certificate too, but its signers have signed only their own votes.
 """
 
 from __future__ import annotations
@@ -34,7 +39,7 @@ class Layout(NamedTuple):
 
     def entries(self, key: Key, value: Any) -> list[Entry]:
         """The entries of the certificate ``value`` that stands under ``key``; empty if none."""
-        found = []
+        entries = []
         for place, item in parts(value).items():
             if (signer_key := self.signer_key(item)) is not None:
                 signer = item[signer_key]
@@ -44,19 +49,23 @@ class Layout(NamedTuple):
                 return []
             if signer not in self.ids or (isinstance(value, dict) and place != signer):
                 return []
-            found.append((signer, item))
-        return found
+            entries.append((signer, item))
+        return entries
 
     def certificates(self, value: Any) -> dict[Key, list[Entry]]:
         """The certificates among the direct parts of ``value``."""
-        return {key: found for key, it in parts(value).items() if (found := self.entries(key, it))}
+        return {
+            key: entries
+            for key, part in parts(value).items()
+            if (entries := self.entries(key, part))
+        }
 
     def signatures(self, document: Any) -> Iterator[tuple[NodeId, bytes]]:
         """Yield each signer in a document, with an encoding of what it has signed."""
         for value in containers(document):
             for key, part in parts(value).items():
                 if key in self.keys:
-                    rest = {str(k): it for k, it in parts(value).items() if k != key}
+                    rest = {str(k): field for k, field in parts(value).items() if k != key}
                     entries = [(part, part)] if part in self.ids else self.entries(key, part)
                     for signer, item in entries:
                         yield signer, msgspec.json.encode((rest, item), order="sorted")
@@ -82,7 +91,7 @@ def differences(old: Any, new: Any) -> dict[Any, Any]:
     """Map each plain value in ``old`` to a different one of its type at that place in ``new``."""
     if not isinstance(old, dict | list):
         return {old: new} if type(old) is type(new) and old != new else {}
-    found: dict[Any, Any] = {}
+    replacements: dict[Any, Any] = {}
     for key, part in parts(old).items():
-        found = differences(part, parts(new).get(key)) | found
-    return found
+        replacements = differences(part, parts(new).get(key)) | replacements
+    return replacements

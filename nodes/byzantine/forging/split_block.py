@@ -1,6 +1,7 @@
-"""Two versions of one block, as a coalition's leader shows them to two sides of the committee.
+"""Forks the chain by showing two versions of one block to two sides of the committee.
 
-A validator that is slow to decide its version may fetch the other one from a faster peer, and then
+The attack ``spend-twice`` uses this when a member of its coalition of Byzantine validators leads. A
+validator that is slow to decide its version may fetch the other one from a faster peer, and then
 there is no fork. So the members' COMMITs are held back until the honest validators of both sides
 have sent theirs. Both sides then decide one message delay later.
 """
@@ -42,12 +43,12 @@ class SplitBlock:
         self._is_waiting = 0 < 2 * self._needed <= len(self._honest)
 
     def in_place_of(self, message: Message, to: NodeId) -> list[Message]:
-        """What ``to`` gets when the leader's node sends or resends its proposal or a vote."""
+        """The messages for ``to`` that replace a proposal or vote of the leader's honest node."""
         messages = self._messages.get(to, [])
         if self._is_waiting:
-            messages = [each for each in messages if not isinstance(each, self._commit)]
+            messages = [forged for forged in messages if not isinstance(forged, self._commit)]
         if isinstance(message, Proposal):
-            return [each for each in messages for _ in range(COPIES)]
+            return [forged for forged in messages for _ in range(COPIES)]
         return [vote for vote in messages if vote.TYPE == message.TYPE]
 
     def hear(self, message: Message) -> None:

@@ -1,14 +1,14 @@
-"""Claims of trusted issuers about parties: CLAIM_ADD, CLAIM_REVOKE (after ERC-3643).
+"""Claims (credentials) about parties: the transactions CLAIM_ADD and CLAIM_REVOKE, after ERC-3643.
 
-Genesis lists who is trusted for which topic. A claim of the topic ``identity`` verifies its subject
-until it expires or its issuer revokes it. Registering a party as verified makes such a claim
-without an expiry date, which can be revoked in the same way. A barred party isn't verified,
-whatever claims there are. From rules version 8, no party makes a claim about itself, and a
-supervisor's identity can't be revoked.
+A claim is a trusted issuer's statement about a party, its *subject*, on a *topic* such as identity
+or accreditation. Genesis lists who is trusted for which topic. An ``identity`` claim verifies its
+subject until it expires or is revoked. Registering a party as verified implies such a claim,
+without an expiry date. A barred party isn't verified, whatever claims there are. From rules version
+8, no party makes a claim about itself, and a supervisor's identity can't be revoked.
 
-A series may require claims of its holders (``Rules.topics``), and an ``approval`` of each transfer.
-An approval names series and amount, and may name the buyer. Approvals add up: each is good for one
-transfer, which consumes it.
+A series (a security) may require claims of its holders (``Rules.topics``), and an ``approval`` of
+each transfer. An approval names series and amount, and may name the buyer. A party may hold
+several; each is good for one transfer, which consumes it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ __all__ = ["ClaimAdd", "ClaimRevoke"]
 IDENTITY: Final = "identity"
 APPROVAL: Final = "approval"
 SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
-"""Roles that are never barred: the market runs through their accounts."""
+"""Roles that are never barred, because the market depends on them: the finance ministry, the
+central bank, and the regulators of virtual assets and of securities."""
 
 
 class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
@@ -99,20 +100,20 @@ def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
     """CLAIM_REVOKE: revoke one of the sender's claims, even one implied by registering a party."""
     key = _key(body.subject, body.topic, body.scope)
     claims = _claims(ctx, key)
-    left = tuple(claim for claim in claims if claim.issuer != ctx.sender.id)
+    remaining = tuple(claim for claim in claims if claim.issuer != ctx.sender.id)
     subject = ctx.party(body.subject)
     registered = body.topic == IDENTITY and subject is not None and _registrar_of(ctx, subject)
-    if len(left) == len(claims) and not registered:
+    if len(remaining) == len(claims) and not registered:
         raise Refused(E_ISSUER, f"{ctx.sender.id} made no such claim")
     _check_revocable(ctx, body)
-    ctx.put(key, Claims(left) if left else None)
+    ctx.put(key, Claims(remaining) if remaining else None)
     if registered:
         assert subject is not None
         ctx.put((PARTY, subject.id), replace(subject, verified=False))
 
 
 def _check_revocable(ctx: TxContext, body: ClaimAdd | ClaimRevoke) -> None:
-    """Raise E_ROLE for a supervisor's identity, whose loss would have the effect of a bar."""
+    """Refuse to revoke a supervisor's identity (E_ROLE), which would in effect bar it."""
     if not ctx.rules.independent_claims or body.topic != IDENTITY:
         return
     if ctx.existing((PARTY, body.subject)).role in SUPERVISORS:
@@ -120,7 +121,8 @@ def _check_revocable(ctx: TxContext, body: ClaimAdd | ClaimRevoke) -> None:
 
 
 def _registrar_of(ctx: TxContext, subject: Party) -> bool:
-    """Whether the sender registered ``subject`` as verified (for genesis parties, PVARA did)."""
+    """Whether the sender registered ``subject`` as verified. That is the subject's custodian or, if
+    it has none, the virtual-asset regulator (role ``pvara``)."""
     if not subject.verified:
         return False
     return ctx.sender.id == subject.custodian or (
@@ -166,14 +168,14 @@ def find_approval(ctx: TxContext, party: str, series: str, amount: int, buyer: s
     """An unexpired approval for a transfer of ``amount`` to ``buyer``. If there are several, take
     the least useful one for other transfers: one that names the buyer, then the smallest, then the
     oldest."""
-    good = [
+    usable = [
         claim
         for claim in _claims(ctx, _key(party, APPROVAL, series))
         if claim.amount >= amount
         and (not claim.buyer or claim.buyer == buyer)
         and not _lapsed(ctx, claim)
     ]
-    return min(good, key=lambda claim: (not claim.buyer, claim.amount), default=None)
+    return min(usable, key=lambda claim: (not claim.buyer, claim.amount), default=None)
 
 
 def consume_approval(ctx: TxContext, party: str, series: str, claim: Claim) -> None:
@@ -189,8 +191,8 @@ def _key(subject: str, topic: str, scope: str) -> KeyOf[Claims, str, str, str]:
 
 
 def _claims(ctx: TxContext, key: KeyOf[Claims, str, str, str]) -> tuple[Claim, ...]:
-    found = ctx.get(key)
-    return () if found is None else found.claims
+    entry = ctx.get(key)
+    return () if entry is None else entry.claims
 
 
 def _lapsed(ctx: TxContext, claim: Claim) -> bool:

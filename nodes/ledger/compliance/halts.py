@@ -1,7 +1,7 @@
-"""SERIES_HALT and SERIES_RESUME: two authorities stop the business in one series, and free it.
+"""SERIES_HALT and SERIES_RESUME: two authorities together suspend or resume one series (security).
 
-As in CMTAT and T-REX, a halt stops the series from being issued and from changing its owner by
-agreement, even if the deal was made earlier. These get E_HALTED:
+As in the token standards CMTAT and T-REX, a halt stops the series from being issued and from
+changing its owner by agreement, even if the deal was made earlier. These get E_HALTED:
 
 - transfers: TRANSFER to another owner;
 - trades: DVP_PROPOSE, DVP_ACCEPT, DVP_MATCH and DVP_SETTLE. A matched trade waits;
@@ -10,9 +10,9 @@ agreement, even if the deal was made earlier. These get E_HALTED:
 
 Everything else goes on: coupons, repayment, redemption from the vault, transfers between the
 accounts of one owner, seizures, pledges, and the closing, cancelling and refunding of deals.
-Deadlines keep running whatever the policy for pauses is, so a trade may expire and free its legs.
+Deadlines keep running, so a trade may expire and release what it had reserved.
 
-The state has the entry ``(HALTED, series)`` during a halt. Both receipts have the data ``series``.
+The state has the entry ``(HALTED, series)`` during a halt. Both receipts name the series.
 """
 
 from __future__ import annotations

@@ -1,9 +1,12 @@
-"""The licence states of VASPs, and the transactions that change them.
+"""The licence states of exchanges (VASPs), and the transactions that change them.
 
-NONE -> NOC_GRANTED -> APPLIED -> LICENSED <-> SUSPENDED -> REVOKED; NOC_GRANTED -> LAPSED. PVARA
-attests the goAML registration of a firm with an NOC, and SECP its incorporation. Applying takes
-both, and regulations in force. A revocation also queues the removal of the firm's validator, if it
-has one (see ``validators``).
+    NONE -> NOC_GRANTED -> APPLIED -> LICENSED <-> SUSPENDED -> REVOKED
+            NOC_GRANTED -> LAPSED
+
+An exchange first gets a no-objection certificate (NOC). The licensing authority (PVARA) then
+attests its registration with goAML, the anti-money-laundering system, and the company registrar
+(SECP) its incorporation. Applying for a licence needs both, and the regulations must be in force. A
+revocation also queues the removal of the firm's validator, if it has one (see ``validators``).
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
     "REVOKED": (),
     "LAPSED": (),
 }
+"""The states that may follow each licence state. Any other change is refused with E_EDGE."""
 
 
 class RegulationsCommence(Body, frozen=True, kw_only=True, tag="REGULATIONS_COMMENCE"):

@@ -1,7 +1,8 @@
-"""Issuers of cash tokens: MINTER_AUTHORISE and MINTER_REVOKE.
+"""MINTER_AUTHORISE and MINTER_REVOKE: who besides the central bank may issue a cash token.
 
-A token is one of the chain's currencies. A party with any authority gains the rows of ``minter`` in
-roles.csv; ``check_authority`` then limits it to its own tokens.
+A token is one of the chain's currencies. A party that is authorised for any token may send the
+transaction types that roles.csv lists for ``minter``; ``check_authority`` then limits it to its own
+tokens.
 """
 
 from __future__ import annotations
@@ -76,7 +77,7 @@ def _store(ctx: TxContext, party: str, limits: dict[str, int]) -> None:
 
 def check_authority(ctx: TxContext, token: str, minted: int) -> None:
     """Refuse unless the sender may mint ``minted`` more of ``token``; pass 0 to check a burn."""
-    if ctx.sender.role == "sbp":
+    if ctx.sender.role == "sbp":  # the central bank needs no authorisation
         return
     limit = limits_of(ctx, ctx.sender.id).get(token)
     if limit is None or ctx.get((BARRED, ctx.sender.id)) is not None:

@@ -1,6 +1,9 @@
-"""Registration and barring of parties, key changes, and opening of accounts.
+"""The transactions that register and bar parties, change their keys, and open accounts.
 
-PARTY_REGISTER, PARTY_BAR, PARTY_READMIT, KEY_ROTATE, KEY_RECOVER, ACCOUNT_OPEN.
+A *party* is an institution or investor with a key on the ledger. Its role decides what it may send:
+``mof`` is the finance ministry, ``sbp`` the central bank, ``pvara`` the regulator of virtual
+assets, ``vasp`` an exchange and ``dealer`` a bank. A *custodian* is the exchange or bank that keeps
+an investor's accounts. An LEI is a legal entity identifier.
 """
 
 from __future__ import annotations
@@ -40,7 +43,8 @@ CUSTODIANS: Final = ("vasp", "dealer")
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
 """Roles of which any two can pause the ledger."""
 ADMITTED_ALONE: Final = ("investor", "vasp", "validator")
-"""Roles that have no power over others without a licence or a place in the validator set."""
+"""Roles that one authority may register alone, since they have no power over others without a
+licence or a place in the validator set."""
 
 
 class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
@@ -97,17 +101,19 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
 
 def _check_party_id(ctx: TxContext, id_: str) -> None:
     """Refuse an id that a payer could take for another party, or for one of its accounts."""
-    if "/" in id_ or id_.endswith("\n"):  # the pattern of ``NewName`` lets a last line break pass
+    # The regular expression of ``NewName`` accepts a trailing line break, so check for it here.
+    if "/" in id_ or id_.endswith("\n"):
         raise Refused(E_TERMS, "a party's id has no slash or line break")
     lower = id_.casefold()
     for kind, namesake in ((PARTY, ctx.party(lower)), (ACCOUNT, ctx.account(lower))):
+        # The index "spellings" finds ids that differ from ``lower`` only in case.
         taken = namesake.id if namesake else next(ctx.group("spellings", kind, lower), "")
         if taken:
             raise Refused(E_DUP, f"{kind} {taken} has that name")
 
 
 def is_admitted_jointly(genesis: Genesis, role: str) -> bool:
-    """Whether ``RuleSet.joint_admission`` applies to a new party of this role."""
+    """Whether registering a party of this role needs the signatures of two authorities."""
     if role in ADMITTED_ALONE:
         return False
     # A chain that began with one authority has no second one to ask.
@@ -165,8 +171,9 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
     if ctx.sender.role in CUSTODIANS and party.custodian != ctx.sender.id:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
     _change_key(ctx, party, body.public_key)
-    had = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
-    window = had or f"{party.id}#{body.public_key.hex()}"
+    earlier_window = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
+    # A "window" is the name under which the reply table keeps the used request numbers.
+    window = earlier_window or f"{party.id}#{body.public_key.hex()}"
     ctx.put((NUMBERS, party.id), None if window == party.id else window)
 
 
@@ -251,16 +258,16 @@ def open_account(ctx: TxContext, body: AccountOpen) -> None:
     owner = ctx.party(body.owner)
     if owner is None or not is_verified(ctx, owner):
         raise Refused(E_UNVERIFIED, f"{body.owner} is not a verified party")
-    own = owner.id == ctx.sender.id
-    if not own and owner.custodian != ctx.sender.id:
+    is_for_sender = owner.id == ctx.sender.id
+    if not is_for_sender and owner.custodian != ctx.sender.id:
         _change_custodian(ctx, owner)
     if ctx.account(body.id) is not None:
         raise Refused(E_DUP, f"account {body.id} exists")
     # Otherwise a bank could open "elm/usd", and receive money that was meant for elm.
     if ctx.rules.protected_names and not body.id.startswith((f"{owner.id}/", f"{ctx.sender.id}/")):
-        keeper = "" if own else f" or {ctx.sender.id}/"
+        keeper = "" if is_for_sender else f" or {ctx.sender.id}/"
         raise Refused(E_TERMS, f"the account's id must begin with {owner.id}/{keeper}")
-    custodian = "" if own else ctx.sender.id
+    custodian = "" if is_for_sender else ctx.sender.id
     ctx.put((ACCOUNT, body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
 
 

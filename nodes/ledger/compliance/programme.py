@@ -1,8 +1,9 @@
-"""The programme cap: a USD limit on all outstanding securities, valued at their issue-day rates.
+"""The programme cap: a limit in USD on all outstanding securities, at their issue-day exchange
+rates.
 
 Each holding carries its share of the cap (``Balance.locked_cents``). An issue adds its value,
-rounded up to whole cents. Transfers move that share and redemptions release it, both pro rata.
-Rounding therefore never lets the cap be exceeded.
+rounded up to whole cents, so rounding never lets the cap be exceeded. Transfers move that share and
+redemptions release it, both pro rata.
 """
 
 from __future__ import annotations

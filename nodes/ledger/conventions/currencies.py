@@ -1,12 +1,12 @@
-"""The decimal places of currencies, and the one formatter of amounts for people.
+"""The decimal places of currencies and commodities, and the formatting of amounts for people.
 
-The table is from ISO 4217 (list one of 1 January 2026). It is part of the ledger's rules, since the
-programme cap depends on it. It is therefore not taken from a library, and a code's entry must never
-change.
+The table of currencies is from ISO 4217 (list one of 1 January 2026). It is part of the ledger's
+rules, since the cap on issuance depends on it. It is therefore not taken from a library, and a
+code's entry must never change.
 
 The ledger counts every asset in minor units: cash in cents, a bond or bill in cents of its face
-value, and a commodity in thousandths of its unit. ``amount`` is here so that every layer can use
-it. Its text must never enter a receipt, because receipts are hashed.
+value, and a commodity in thousandths of its unit. ``amount`` formats such a number. Its text must
+never enter a receipt, because receipts are hashed and their wording can't change.
 ``scenarios.values.money.show_amount`` writes the notation of scenario files instead.
 """
 
@@ -71,7 +71,8 @@ NO_DECIMALS: Final[Decimals] = MappingProxyType({})
 
 
 def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
-    """The unit of a series, in the plural, from its ``metal`` and ``unit``; empty for debt."""
+    """The plural unit of the commodity ``name``, such as "barrels". It is empty if ``name`` is, as
+    for a bond."""
     if name and unit:
         return UNIT_PLURALS[unit]
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)

@@ -1,4 +1,8 @@
-"""The conventions that a series may set; ``instruments.presets`` supplies the others."""
+"""The market conventions that one security (a *series*) may set, such as its day count or tax.
+
+``instruments.presets`` supplies the defaults, and explains each field of ``Terms``. Names that end
+in ``_e4`` are scaled by 10,000.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +79,8 @@ class Tax(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
 
 
 COUPON_TERMS: Final = ("equal_coupons", "last_period_yield", "first_coupon_date")
-"""The terms of rules version 6. They can't be null, because earlier releases refuse their names."""
+"""The terms that rules version 6 added. If not stated they are left out of the encoding, not null,
+because earlier releases refuse their names."""
 
 
 class Terms(

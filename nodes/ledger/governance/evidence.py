@@ -41,12 +41,12 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
 
 def submit(ctx: TxContext, body: Evidence) -> None:
     """EVIDENCE: verify the proof and flag the validator, once per kind of misbehaviour."""
-    found = decoded(body.misbehaviour, _decoder(ctx.block.protocol.message))
-    if found is None:
+    proof = decoded(body.misbehaviour, _decoder(ctx.block.protocol.message))
+    if proof is None:
         raise Refused(E_EVIDENCE, "these bytes are no evidence")
-    committee = _committee(ctx, found.first.epoch)
+    committee = _committee(ctx, proof.first.epoch)
     if committee is None:
-        raise Refused(E_EVIDENCE, f"there was no epoch {found.first.epoch}")
+        raise Refused(E_EVIDENCE, f"there was no epoch {proof.first.epoch}")
     if ctx.block.verifier is None:
         raise Refused(E_EVIDENCE, "this ledger can't check signatures")
     rules = ctx.block.protocol.evidence_rules(
@@ -56,12 +56,12 @@ def submit(ctx: TxContext, body: Evidence) -> None:
         ctx.genesis.window,
         ctx.block.verifier,
     )
-    verdict = verify(found, rules)
+    verdict = verify(proof, rules)
     if not verdict.holds:
         raise Refused(E_EVIDENCE, verdict.why)
-    key = (FLAGGED, found.culprit, found.kind)
+    key = (FLAGGED, proof.culprit, proof.kind)
     if ctx.get(key) is not None:
-        raise Refused(E_DUP, f"{found.culprit} is flagged for {found.kind}")
+        raise Refused(E_DUP, f"{proof.culprit} is flagged for {proof.kind}")
     flag = Flagged(
         by=ctx.sender.id,
         epoch=committee.epoch,
@@ -69,8 +69,8 @@ def submit(ctx: TxContext, body: Evidence) -> None:
         removal_proposed=body.propose_removal,
     )
     ctx.put(key, flag)
-    ctx.note("culprit", found.culprit)
-    ctx.note("kind", found.kind)
+    ctx.note("culprit", proof.culprit)
+    ctx.note("kind", proof.kind)
     ctx.note("proven", verdict.why)
 
 
@@ -81,10 +81,10 @@ def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
 
 def _committee(ctx: TxContext, epoch: int) -> Committee | None:
     """The committee of an epoch; None if there was no such epoch."""
-    found = ctx.get((COMMITTEE, str(epoch)))
-    if found is None:
+    configuration = ctx.get((COMMITTEE, str(epoch)))
+    if configuration is None:
         return None
-    # Evidence is judged by the usual Byzantine bound, or by a quorum that the genesis sets:
-    # following that is no misbehaviour.
+    # Evidence is judged by the usual Byzantine quorum, unless the genesis sets another size. A
+    # validator that follows the configured size has not misbehaved.
     bound = FaultBound(quorum=ctx.genesis.quorum or None)
-    return ctx.genesis.committee.successor(epoch, found.members).under(bound)
+    return ctx.genesis.committee.successor(epoch, configuration.members).under(bound)

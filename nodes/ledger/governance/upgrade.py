@@ -34,6 +34,8 @@ class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
 def upgrade(ctx: TxContext, body: RulesUpgrade) -> None:
     """RULES_UPGRADE: switch to a later rules version, from the next transaction on."""
     version = max(ctx.rules_version, body.version)
+    # From here on the ledger counts each custodian's share of the payment queue, so the payments
+    # that are waiting already must be counted once.
     if RuleSet(version).queue_shares and not ctx.rules.queue_shares:
         queue_shares.count_waiting(ctx)
     ctx.put(RULES_VERSION, version)

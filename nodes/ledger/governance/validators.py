@@ -1,12 +1,13 @@
 """Changes of the committee: VALIDATOR_UPDATE, and the end of an epoch (PBFT rules 27 and 28).
 
-Only one change is scheduled at a time. It takes effect after the last slot that the old committee
-may have in progress. The ledger only decides who the members are; consensus handles the switch.
+An epoch is a period with one committee (validator set). Only one change is scheduled at a time. It
+takes effect after the last slot that the old committee may have in progress. The ledger only
+decides who the members are; consensus handles the switch.
 
 A firm whose licence is revoked leaves the committee. Its removal is queued and needs no votes,
-because PVARA has decided it. The ledger schedules it at the end of the first block in which no
-other change is in progress and at least four members remain. If a quorum orders another change in
-the same block, that goes first.
+because the licensing authority has decided it. The ledger schedules it at the end of the first
+block in which no other change is in progress and at least four members remain. If a quorum orders
+another change in the same block, that goes first.
 """
 
 from __future__ import annotations
@@ -127,10 +128,10 @@ def _changed(
     ctx: TxContext, members: tuple[Member, ...], body: ValidatorUpdate
 ) -> tuple[Member, ...]:
     """The validator list after an update; one that gets a new key keeps its position."""
-    known = any(member.id == body.validator for member in members)
-    if known and body.change == "add":
+    is_current_member = any(member.id == body.validator for member in members)
+    if is_current_member and body.change == "add":
         raise Refused(E_DUP, f"{body.validator} validates already")
-    if not known and body.change != "add":
+    if not is_current_member and body.change != "add":
         raise Refused(E_STATE, f"{body.validator} is no validator")
     if body.change == "remove":
         if body.public_key is not None:

@@ -41,6 +41,7 @@ from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V2
 
 MAX_COUPON_E4: Final = 1_000_000
+"""The highest coupon rate: 100 %. Names that end in ``_e4`` are scaled by 10,000."""
 
 
 def coupon_dates(series: Series) -> tuple[date, ...]:

@@ -1,8 +1,9 @@
-"""Interest periods and day counts, on unadjusted dates.
+"""A bond's interest periods and day counts, on dates that are not yet adjusted for holidays.
 
-Dates are counted back from maturity, or forward from issue if the stub is last. With a first coupon
-date, they are counted forward from it if the stub is last, or if counting back would miss it. The
-day counts are those of the ISDA 2006 definitions, section 4.16; ``30/360`` is the bond basis.
+A *stub* is an irregular first or last period. Dates are counted back from maturity, or forward from
+issue if the stub is last. With a first coupon date, they are counted forward from it if the stub is
+last, or if counting back would miss it. The day counts are those of the ISDA 2006 definitions,
+section 4.16; ``30/360`` is the bond basis.
 """
 
 from __future__ import annotations
@@ -42,6 +43,8 @@ def count_days(day_count: DayCount, start: date, end: date) -> int:
 
 
 def _isda_position(day: date) -> int:
+    """A date as an integer in units of 1/(365 * 366) year, in which a day of a normal year and one
+    of a leap year are both whole numbers."""
     elapsed = (day - date(day.year, 1, 1)).days
     return day.year * YEAR["ACT/ACT-ISDA"] + elapsed * (365 if isleap(day.year) else 366)
 
@@ -133,6 +136,7 @@ def _periods_to(
     """The periods between ``regular_dates``, in date order, with ``limit`` in place of the final
     date. That makes a stub, unless ``is_regular``; with ``is_long``, it joins its neighbour."""
     *days, replaced = regular_dates
+    # The dates run away from the anchor: forward in time (1) or backward (-1).
     sign = 1 if days[0] < limit else -1
     months = sign * 12 // terms.frequency
     regular_ends = replaced, shift_months(days[-1], months, terms.month_end)
@@ -149,5 +153,5 @@ def _periods_to(
 
 
 def states_stub(series: Series) -> bool:
-    """Whether a series places its own irregular period, which frees it from its preset's tenor."""
+    """Whether a series sets its own stub, in which case it need not run whole years or weeks."""
     return bool(series.terms and (series.terms.stub or series.terms.first_coupon_date))

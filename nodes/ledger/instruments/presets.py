@@ -74,13 +74,14 @@ class Preset(msgspec.Struct, frozen=True, kw_only=True):
     """The instrument's name in messages."""
     conventions: Conventions
     denomination: int = 1
-    """The usual denomination in paisa; under rules version 1, the only one allowed."""
+    """The usual denomination in minor units; under rules version 1, the only one allowed."""
     tenor: Literal["any", "years", "weeks", "none"] = "any"
     """The unit of the tenor: whole years or weeks, unless there is a stub; or no maturity."""
     backing: Literal["", "underlying", "metal"] = ""
     """The ``Series`` field that names the backing asset."""
     non_competitive: Ceiling | None = None
-    """The instrument's own bid ceiling, with bounds in paisa; None: that of the policies."""
+    """The instrument's own limit on non-competitive bids, with bounds in paisa (0.01 PKR); None if
+    the chain's policies set it."""
 
 
 _BILL: Final = Conventions(coupon_type="zero", day_count="ACT/360", yield_basis="simple")
@@ -112,8 +113,10 @@ PRESETS: Final[dict[InstrumentName, Preset]] = {
 @lru_cache(maxsize=1 << 10)
 def conventions(series: Series) -> Conventions:
     """The conventions of a series: its preset's, overridden by its own terms."""
-    own = asdict(series.terms) if series.terms else {}
-    stated = {name: value for name, value in own.items() if value not in (None, msgspec.UNSET)}
+    overrides = asdict(series.terms) if series.terms else {}
+    stated = {
+        name: value for name, value in overrides.items() if value not in (None, msgspec.UNSET)
+    }
     stated.pop("tax", None)
     if stated.get("bids") == "coupon":
         stated.setdefault("pricing", "uniform")

@@ -60,9 +60,9 @@ class AuctionRules(NamedTuple):
 
 def round_half_up(value: Fraction) -> int:
     """Round to the nearest integer, with ties away from zero."""
-    above, below = value.as_integer_ratio()
-    nearest = (2 * abs(above) + below) // (2 * below)
-    return nearest if above >= 0 else -nearest
+    numerator, denominator = value.as_integer_ratio()
+    nearest = (2 * abs(numerator) + denominator) // (2 * denominator)
+    return nearest if numerator >= 0 else -nearest
 
 
 ROUNDINGS: Final[dict[str, Callable[[Fraction], int]]] = {
@@ -94,14 +94,15 @@ def to_e4(value: Decimal) -> int:
 
 
 def present_value(flows: Sequence[tuple[Decimal, Decimal]], growth: Decimal) -> Decimal:
-    """Value of ``flows``, each a pair of the periods since the flow before and the payment.
+    """The present value of ``flows``, which are (periods since the previous flow, payment).
 
-    ``growth`` is one plus the yield of a period. Rounds in the context of the caller.
+    ``growth`` is one plus the yield of a period. Rounds in the caller's decimal context.
     """
     # ln and exp are correctly rounded in every decimal implementation; power need not be.
     logarithm = growth.ln()
     factors: dict[Decimal, Decimal] = {}
     value = Decimal(0)
+    # Discount from the last flow backwards. A whole period needs only a division.
     for index, (wait, payment) in reversed(list(enumerate(flows))):
         if index and wait == 1:
             value = (payment + value) / growth
@@ -121,6 +122,8 @@ def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Deci
     with localcontext(CONTEXT):
         low, high = _narrow(price_at, target)
         above, below = price_at(low) - target, price_at(high) - target
+        # The end that moved last: 1 for ``low``, -1 for ``high``. If the same end moves twice, the
+        # other end's error is halved.
         side = 0
         for _ in range(MAX_STEPS):
             if high - low <= TOLERANCE or above == below:

@@ -1,4 +1,4 @@
-"""The instruments by name, and the auction format of a series."""
+"""The kinds of security (*instruments*) by name, and the auction format of one issue (*series*)."""
 
 from __future__ import annotations
 

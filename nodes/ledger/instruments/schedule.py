@@ -58,27 +58,29 @@ def schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
 
 @lru_cache(maxsize=1 << 12)
 def _schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
-    terms, found = conventions(series), []
+    terms = conventions(series)
+    coupons = []
     for number, day in enumerate(coupon_dates(series), 1):
         pays = payment_day(day, closed, terms.business_day)
         recorded = business_days_before(pays, terms.record_days, closed)
-        found.append(CouponDate(number, day, pays, recorded))
-    return tuple(found)
+        coupons.append(CouponDate(number, day, pays, recorded))
+    return tuple(coupons)
 
 
 def ex_coupons(series: Series, closed: Closed, settlement: date) -> int:
     """The number of coupons paid after ``settlement`` whose record date is before it."""
     day = payment_day(settlement, closed, "preceding")
     return sum(
-        it.record_date < day and settlement < it.unadjusted for it in schedule(series, closed)
+        coupon.record_date < day and settlement < coupon.unadjusted
+        for coupon in schedule(series, closed)
     )
 
 
 def first_coupon(series: Series, closed: Closed, due: date) -> int:
     """The number of the first coupon that goes to the buyer in a deal that is due on ``due``.
 
-    Only this function decides between cum and ex coupon: ``accrued_e4`` charges for the same
-    coupons.
+    This is the only place that decides whether a deal is cum or ex coupon, so that accrued interest
+    (``accrued_e4``) is charged for the same coupons.
     """
     due = min(max(due, series.issue_date), series.maturity_date)
     return 1 + sum(day <= due for day in coupon_dates(series)) + ex_coupons(series, closed, due)

@@ -1,11 +1,12 @@
-"""Auction allotment: pure arithmetic on bids.
+"""Computes how much of a bond auction each competitive bid gets.
 
-Bids above the cut-off price are filled. (If bids are rates, the negative rate takes the place of
-the price.) At the cut-off, if the rest isn't enough for all:
+The *cut-off* is the lowest accepted price. Bids above it are filled. (If bids are rates, the
+negated rate takes the place of the price.) If the rest isn't enough for all bids at the cut-off,
+they share it in multiples of a rounding *step*, in the order of ``rank``:
 
-- Bids of at most one step are filled whole, in rank order, while the rest lasts.
+- Bids of at most one step are filled completely, while the rest lasts.
 - The others share what remains in proportion to their size. Each share is rounded to the nearest
-  step, half up. In rank order, it is then limited to the bid and to the whole steps that are left.
+  step, half up. It is then limited to the bid and to the whole steps that are left.
 - From rules version 3, if less than one step remains for each of them, they share it in
   denominations instead of steps.
 
@@ -47,7 +48,7 @@ class Offer(msgspec.Struct, frozen=True):
 def pro_rata_step(genesis: Genesis, series: Series) -> int:
     """The rounding step, in face value, for pro-rata allotments at the cut-off price."""
     step = genesis.policies.pro_rata_step if series.currency == genesis.currency else 1
-    return step + -step % series.denomination
+    return step + -step % series.denomination  # rounded up to a multiple of the denomination
 
 
 def fine_step(series: Series, rules: RuleSet) -> int:
@@ -61,6 +62,7 @@ def non_competitive_ceiling(genesis: Genesis, series: Series) -> Ceiling:
     ceiling = own or Ceiling(policies.ncb_share_e4, policies.ncb_floor, policies.ncb_limit)
     if series.currency == (PKR if own else genesis.currency):
         return ceiling
+    # The bounds are amounts of another currency, so only the percentage applies.
     return Ceiling(ceiling.share_e4, 0, MAX_AMOUNT)
 
 
@@ -102,6 +104,7 @@ def allot(
 
 
 def _at_cutoff(bids: Sequence[Offer], left: int, step: int, unit: int) -> dict[int, int]:
+    """Share ``left`` among the bids at the cut-off; ``unit`` is the finer step for a small rest."""
     given: dict[int, int] = {}
     for bid in bids:
         if bid.amount <= step:

@@ -1,13 +1,16 @@
-"""Auctions: AUCTION_OPEN, BID, AUCTION_CLOSE, AUCTION_ALLOT, AUCTION_SETTLE.
+"""The first steps of a bond auction: AUCTION_OPEN, BID and AUCTION_CLOSE.
 
-OPEN --close--> CLOSED --allot--> ALLOTTED --settle--> SETTLED. The close carries the State Bank's
-decision. The allotment follows from it, and every validator recomputes it. Settlement is on a
-later business day and atomic per bid: the series is minted against cash with accrued interest,
-rounded once per bid. If the cash is missing, the allotment lapses.
+    OPEN --close--> CLOSED --allot--> ALLOTTED --settle--> SETTLED
 
-Bids are prices or yields. Each pays its own price or, at a uniform price, that of the cut-off. If
-the auction sets the coupon, bids are rates: the cut-off rate becomes the coupon, and all pay par.
-Receipts contain what ``auction_report`` needs, so a report can be made from blocks alone.
+The close carries the central bank's decision: the *cut-off* (the worst accepted price) and the
+amount. The allotment follows from it, and every validator recomputes it. Settlement is atomic per
+bid: the *series* (the security) is minted against cash with accrued interest. If the cash is
+missing, that allotment lapses. These last two steps are in ``auction_outcome``.
+
+Bids are prices or yields, scaled by 10,000 (``_e4``). Each winner pays its own price or, in a
+uniform-price auction, the cut-off. If the auction sets the coupon, bids are rates: the cut-off rate
+becomes the coupon, and all pay par. Receipts contain what ``auction_report`` needs, so a report can
+be made from blocks alone.
 """
 
 from __future__ import annotations
@@ -173,8 +176,8 @@ def check_window(ctx: TxContext, auction: Auction) -> None:
 
 def enter_bid(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     """Check a bid and put it into the book."""
-    named = (BID_REFERENCE, auction.id, ctx.sender.id, str(body.reference))
-    if ctx.get(named) is not None:
+    reference_key = (BID_REFERENCE, auction.id, ctx.sender.id, str(body.reference))
+    if ctx.get(reference_key) is not None:
         raise Refused(E_DUP, f"bid {body.reference} of {ctx.sender.id} exists")
     check_denomination(ctx, auction.series, body.amount)
     investor = _bidder(ctx, body)
@@ -193,7 +196,7 @@ def enter_bid(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
         securities_account=body.securities_account,
         investor=investor,
     )
-    ctx.put(named, str(bid.number))
+    ctx.put(reference_key, str(bid.number))
     ctx.put(bid_key(auction, bid.number), bid)
     ctx.put((AUCTION, auction.id), replace(auction, bids=bid.number))
     note(ctx, auction=auction.id, number=bid.number, reference=bid.reference)
@@ -291,13 +294,14 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     if body.amount > auction.target:
         raise Refused(E_CAP, details.AUCTION_TARGET.text(auction.target))
     bids = offers(bids_of(ctx, auction))
+    # On this scale higher is always better for the issuer, whether bids are prices or rates.
     cutoff = cutoff_worth(auction, body.cutoff_e4)
-    better = sum(bid.amount for bid in bids if bid.price_e4 > cutoff)
-    if 0 < body.amount < better:
+    above_cutoff = sum(bid.amount for bid in bids if bid.price_e4 > cutoff)
+    if 0 < body.amount < above_cutoff:
         raise Refused(E_PRICE, "bids above the cut-off exceed the amount")
     series = series_of(ctx, auction)
     rules = auction_rules(series)
-    if 0 < body.amount == better and rules.uniform_price and ctx.rules.cutoff_is_accepted_bid:
+    if 0 < body.amount == above_cutoff and rules.uniform_price and ctx.rules.cutoff_is_accepted_bid:
         raise Refused(E_PRICE, "all pay the cut-off, so it must be that of the last accepted bid")
     if body.amount > sum(bid.amount for bid in bids if bid.price_e4 >= cutoff):
         raise Refused(E_PRICE, "bids down to the cut-off don't reach the amount")

@@ -1,4 +1,9 @@
-"""Look-ups of auctions and bids, shared by the auction handlers."""
+"""Look-ups of auctions and bids, and conversions of prices and yields, for the auction handlers.
+
+A *competitive* bid names a price or a rate, its *quote*; a non-competitive bid takes the auction's
+resulting price. The *cut-off* is the worst accepted quote. Names that end in ``_e4`` are scaled by
+10,000.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +31,8 @@ def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
     """The auction ``id_``; E_STATE unless it exists and its status is ``wanted``."""
     auction = ctx.get((AUCTION, id_))
     if auction is None or auction.status != wanted:
-        found = "unknown" if auction is None else auction.status
-        raise Refused(E_STATE, f"auction {id_} is {found}, not {wanted}")
+        status = "unknown" if auction is None else auction.status
+        raise Refused(E_STATE, f"auction {id_} is {status}, not {wanted}")
     return auction
 
 
@@ -114,6 +119,7 @@ class Quotes:
             return quote_e4
         if sets_coupon(self._series, self._auction):
             return PER_100_E4
+        # Only auctions opened under rules version 3 or later store their first coupon.
         version = RULES_V3 if self._auction.first_coupon else RULES_V2
         return bonds.price_at_yield_e4(self._series, self._day, quote_e4, self._ex_coupons, version)
 

@@ -1,11 +1,14 @@
-"""An auction as the central bank publishes it: one row per bid, built from receipts alone.
+"""Builds the report of a bond auction, with one row per bid, from the chain's receipts alone.
 
-The columns up to ``cum_realised_final_pkr_m`` are those of the State Bank's bid log, at its
-precision: amounts in millions of the series' currency with 3 decimals, prices and yields with 4 (a
-price that follows from a yield may have 6). Running totals sum exact amounts and are rounded for
-display only. The further columns say what the ledger did.
+The columns up to ``cum_realised_final_pkr_m`` are those of the bid log that the State Bank of
+Pakistan publishes, at its precision. Despite the suffix ``_pkr_m``, amounts are in millions of the
+series' own currency, with 3 decimals. Prices and yields have 4 (a price that follows from a yield
+may have 6). Running totals (``cum_``) sum exact amounts and are rounded for display only. The
+further columns say what the ledger did.
 
-Once an auction is allotted, a bid realises what its allotment costs, and nothing if it lapses.
+The *realised* amount is a bid's cost without accrued interest, and the *final* one includes it.
+After the allotment, both cover only the allotted part, and are zero if it *lapsed* (could not
+settle).
 """
 
 from __future__ import annotations
@@ -227,8 +230,8 @@ AUCTION_RECEIPT_TYPES: Final = frozenset(("AUCTION_OPEN", *_BIDS, *_STATUS))
 
 
 def bid_result(data: Mapping[str, str], number: int) -> int | str | None:
-    """What a receipt's data says of a bid: the amount allotted or paid, or the code of its lapse.
-    None for a bid that was rejected."""
+    """A bid's result in a receipt's data: the amount allotted or paid, or the code with which it
+    lapsed. None for a bid that was rejected."""
     result = data.get(f"bid.{number}")
     return int(result) if result and result.isdigit() else result
 
@@ -272,7 +275,10 @@ def _series_of(facts: dict[str, str]) -> Series:
 def _rows(
     bids: Iterable[_Bid], series: Series, settlement: date, facts: dict[str, str], places: int
 ) -> Iterable[BidRow]:
+    """Yield a row for each competitive bid, best first. ``facts`` are the receipts' data."""
+    # ``ex_coupons`` counts the coupons after the settlement date that the buyers don't get.
     rules, ex_coupons = auction_rules(series), int(facts.get("ex_coupons", 0))
+    # Only receipts from rules version 3 on name the first coupon.
     version = RULES_V3 if "first_coupon" in facts else RULES_V2
     if RuleSet(version).coupons_fixed_at_deal:
         past = sum(day <= settlement for day in bonds.coupon_dates(series))
@@ -331,14 +337,14 @@ def _rows(
 
 def _ranked(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
     """Competitive bids with their prices or rates, best first."""
-    found = []
+    ranked = []
     for bid in bids:
         if bid.rate_e4 is not None:
-            found.append((bid, bid.rate_e4, bid.rate_e4))
+            ranked.append((bid, bid.rate_e4, bid.rate_e4))
         elif bid.price_e4 is not None:
-            found.append((bid, bid.price_e4, -bid.price_e4))
-    found.sort(key=lambda item: (item[2], item[0].reference, item[0].number))
-    return [(bid, quote_e4) for bid, quote_e4, _ in found]
+            ranked.append((bid, bid.price_e4, -bid.price_e4))
+    ranked.sort(key=lambda item: (item[2], item[0].reference, item[0].number))
+    return [(bid, quote_e4) for bid, quote_e4, _ in ranked]
 
 
 def _millions(minor: Fraction, places: int) -> Decimal:

@@ -1,12 +1,14 @@
-"""Fixed-price offers: OFFER_OPEN, SUBSCRIBE, TENDER and OFFER_CLOSE.
+"""Offers, in which an issuer sells or buys back a security (*series*) at a fixed price.
 
-OPEN --close--> CLOSED --last page--> SETTLED; CANCELLED may follow either of the first two, and
-its pages only refund. An order reserves what it would give if it were filled completely. Only the
-close of an oversubscribed offer reads the whole book; ``offer_settlement`` works in pages.
+    OPEN --OFFER_CLOSE--> CLOSED --last OFFER_SETTLE--> SETTLED
 
-An ordinary offer takes orders before its date. A direct offer takes them on its date, so it can
-settle at once, and on the next business day, so that a sale survives midnight. Its date fixes the
-accrued interest: a still later order would earn interest for days before it paid.
+An open or closed offer may be CANCELLED; settling it then only refunds. An order (SUBSCRIBE to buy,
+TENDER to sell back) reserves all the cash or securities that it would give if it were filled
+completely. The state calls such an order a *placement*. ``offer_settlement`` settles them.
+
+An ordinary offer takes orders before its settlement date. A *direct* offer takes them on that date,
+so it can settle at once, and on the next business day, so that a sale survives midnight. The date
+fixes the accrued interest: a still later order would earn interest for days before it paid.
 """
 
 from __future__ import annotations
@@ -61,6 +63,7 @@ from nodes.ledger.values.records import MAX_SUPPLY, Account, Series
 __all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
 
 MAX_DEBT_PRICE_E4: Final = 10**9
+"""The highest price of a bond or bill: 100,000 per 100 of face value, in 10^-4."""
 
 
 class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
@@ -156,8 +159,8 @@ def _check_direct(ctx: TxContext, body: OfferOpen, series: Series) -> None:
         raise Refused(E_TERMS, "a buy-back can't be direct")
     if not due <= ctx.today() <= next_business_day(due, ctx.closed):
         raise Refused(E_TERMS, f"a direct offer of {due} opens only then or a business day later")
-    # A series that came to the ledger today pays no coupon that was due by today. An offer of
-    # yesterday must not charge interest for one.
+    # A series that was defined today never pays a coupon that was due by today. So an offer dated
+    # yesterday must not charge accrued interest for such a coupon.
     number, upcoming = first_coupon(series, ctx.closed, due), ctx.get((UPCOMING, series.id))
     next_payable = upcoming.number if upcoming else len(schedule(series, ctx.closed)) + 1
     if number < next_payable and ctx.get((COUPON, series.id, str(number))) is None:
@@ -210,11 +213,11 @@ class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
     offer, series, cash, securities = _check_order(ctx, body, buyback=False)
-    keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
-    if keeper.role != "dealer" or not ctx.rules.banks_subscribe:
+    account_keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
+    if account_keeper.role != "dealer" or not ctx.rules.banks_subscribe:
         firm = firm_of(ctx, securities)
         # An account that an exchange opens for itself has no custodian.
-        expected = keeper.id if ctx.rules.exchanges_subscribe else securities.custodian
+        expected = account_keeper.id if ctx.rules.exchanges_subscribe else securities.custodian
         if firm is None or firm.id != expected:
             raise Refused(E_CUSTODY, details.NO_CLIENT.text(name=securities.id))
         if firm.licence != "LICENSED":
@@ -314,12 +317,13 @@ def close(ctx: TxContext, body: OfferClose) -> None:
 
 def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
     """The sort key (``Offer.rank``) of the last order whose pro-rata share is rounded up."""
-    left, ranks = offer.size // unit, []
+    spare_units, ranks = offer.size // unit, []
     for account in ctx.group("placements", offer.id):
         ordered = ctx.existing((PLACEMENT, offer.id, account)).amount
-        left -= offer.share(ordered, unit)[0]
+        spare_units -= offer.share(ordered, unit)[0]
         ranks.append(offer.rank(account, ordered, unit))
-    return sorted(ranks)[left - 1] if left else (-offer.demand, "")
+    # If no unit is spare, return a key that sorts before every order's.
+    return sorted(ranks)[spare_units - 1] if spare_units else (-offer.demand, "")
 
 
 def find(ctx: TxContext, id_: str) -> tuple[Offer, Series]:
@@ -342,5 +346,7 @@ def cost(
     if series.metal:
         minor = ctx.genesis.minor_per_unit(series.currency)
         return round_half_up(Fraction(face * offer.price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4))
-    above, below = offer.accrued_e4 if interest_e4 is None else interest_e4.as_integer_ratio()
-    return cash_value(series, face, Fraction(offer.price_e4 * below + above, below))
+    numerator, denominator = (
+        offer.accrued_e4 if interest_e4 is None else interest_e4.as_integer_ratio()
+    )
+    return cash_value(series, face, Fraction(offer.price_e4 * denominator + numerator, denominator))

@@ -1,7 +1,8 @@
-"""Sums what each bank and exchange keeps for investors, and recognises moves between them.
+"""Sums what each bank and exchange keeps for investors, for reports, and recognises *moves*.
 
-A holding counts at the custodian of its account, even if its owner has moved on. A firm's own
-accounts are no custody.
+A move is an investor's transfer of its holdings to a new custodian. A holding counts at the
+custodian of its account, even if its owner has changed custodians since. A firm's own accounts
+don't count. Holdings are *stranded* if they are at an exchange whose licence is not in force.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from nodes.ledger.values.records import Account, Party
 A = TypeVar("A")
 """The type in which an output gives amounts."""
 MOVE_ORDER: Final = "move"
-"""The order that the forced transfers of a move cite."""
+"""The order reference that marks a forced transfer as a part of a move."""
 
 
 class Custody(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
@@ -80,13 +81,13 @@ def custody_of(
 
 
 def move_hash(investor: str, target: str) -> bytes:
-    """The travel-rule hash of the transfers with which an investor moves to an account."""
+    """The travel-rule hash that marks a transfer to the account ``target`` as a part of a move."""
     return sha256(f"{investor} moves to {target}".encode(errors="surrogatepass")).digest()
 
 
 def is_move(body: tx.Body | None, owner_of: Callable[[str], str | None]) -> bool:
-    """Whether a transaction is a transfer of the verb ``move``. Any sender can imitate the mark,
-    so it counts only between accounts of one owner."""
+    """Whether a transaction is marked as a part of an investor's move to a new custodian. Any
+    sender can imitate the mark, so it counts only between accounts of one owner."""
     if isinstance(body, tx.ForcedTransfer):
         is_marked = body.order == MOVE_ORDER
     elif isinstance(body, tx.Transfer) and body.travel_hash:

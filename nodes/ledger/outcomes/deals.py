@@ -1,7 +1,11 @@
-"""Follows deals through accepted receipts, by the ``DEAL`` that each type declares.
+"""Says which deal an accepted receipt belongs to, and what it does to that deal.
 
-Browsing, proofs and verbs ask this module, so none of them guesses from a type's name. The ledger's
-execution and its audit don't use it.
+A *deal* is a piece of business that may span several transactions, such as a trade that is
+proposed, accepted and settled. Each transaction type declares its part as ``DEAL``: a ``DealStep``
+with the kind of deal and the effect on it.
+
+The chain browser, proofs and scenario actions ask this module, so none of them guesses from a
+type's name. The ledger's execution and its audit don't use it.
 """
 
 from __future__ import annotations
@@ -36,23 +40,25 @@ ENDED: Final = ("SETTLED", "CANCELLED", "EXPIRED", "LAPSED")
 """The final states of the entries that ``state_key`` names."""
 
 _SALES: Final[dict[DealKind, DealKind]] = {"bid": "auction", "order": "offer"}
+"""The sale that a bid or an order belongs to."""
 _ENTRIES: Final[dict[DealKind, str]] = {"payment": kinds.PAYMENT, "trade": kinds.DVP}
 """The kind of a deal's entry in the state. Receipts note the deal's id under the same name."""
 
 
 def step_of(type_name: str) -> DealStep:
-    """The declaration of a type. An unreadable operation belongs to no deal."""
+    """The ``DealStep`` of a type of receipt. An unknown type belongs to no deal."""
     return STEPS.get(type_name, _NO_STEP)
 
 
 def types_of(*deal_kinds: DealKind, effect: DealEffect | None = None) -> tuple[str, ...]:
     """The types that take part in these kinds of deal; with ``effect``, only those that have it."""
-    own = (name for name, step in STEPS.items() if step.kind in deal_kinds)
-    return tuple(name for name in own if effect in (None, STEPS[name].effect))
+    names = (name for name, step in STEPS.items() if step.kind in deal_kinds)
+    return tuple(name for name in names if effect in (None, STEPS[name].effect))
 
 
 def deal_of(type_name: str, data: Mapping[str, str], body: Body | None) -> tuple[DealKind, str]:
-    """The kind and the id, if any, of a receipt's deal. A bid or an order gives its sale."""
+    """The kind and the id, if any, of a receipt's deal. For a bid or an order, these are the kind
+    and id of its auction or offer."""
     step = step_of(type_name)
     # A system receipt has no body, and the ledger chooses the id of a payment that states none.
     noted = data.get(_ENTRIES.get(step.kind, ""))
@@ -68,5 +74,5 @@ def state_key(type_name: str, data: Mapping[str, str], body: Body | None) -> kin
 
 
 def orderer(order: Body | None) -> str:
-    """The account in which an order reserves, and by which its offer knows it."""
+    """The account in which an order reserves cash or securities; it identifies the order."""
     return getattr(order, "securities_account" if isinstance(order, Tender) else "cash_account", "")

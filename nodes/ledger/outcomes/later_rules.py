@@ -1,7 +1,8 @@
-"""Explains the refusals that a later version of the rules lifts.
+"""Tells users when a transaction was refused only because the chain runs old ledger rules.
 
-Receipts are hashed, so their details can't name a version that came after them. Outputs add this
-advice where they show a refusal.
+A refusal's text (its *detail*) is hashed into the receipt and can never change, so it can't name
+the later version of the rules that would accept the transaction. Outputs add this advice where they
+show a refusal.
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ from nodes.ledger.values.role_refusals import WrongSender
 def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tuple[int, Refusal]]:
     """Yield each rules version that a transaction needs, with the detail that earlier versions
     refuse it with. Only the parties, accounts and series of genesis are known here."""
-    body, role, banks = sent.body, genesis.roles.get(sender, ""), RuleSet.banks_subscribe.since
+    body, role = sent.body, genesis.roles.get(sender, "")
+    banks_since = RuleSet.banks_subscribe.since
     if isinstance(body, tx.RulesUpgrade):
         return
     yield sent.rules_needed(), Detail(details.UNKNOWN_FORM)
@@ -32,29 +34,34 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
         if len(assets.intersection(genesis.currencies)) == 2:
             yield RuleSet.currency_exchange.since, Detail(details.WRONG_LEGS)
     elif isinstance(body, tx.OfferOpen):
-        if any(it.metal and it.id == body.amount.asset for it in genesis.series):
+        if any(series.metal and series.id == body.amount.asset for series in genesis.series):
             yield (
                 RuleSet.metal_offers.since,
                 Detail(details.NO_DEBT, Fields(asset=body.amount.asset)),
             )
-        for id_ in (it for it in body.exchanges if genesis.roles.get(it) == "dealer"):
-            yield banks, Detail(details.NO_EXCHANGE, Fields(name=id_))
+        for id_ in body.exchanges:
+            if genesis.roles.get(id_) == "dealer":
+                yield banks_since, Detail(details.NO_EXCHANGE, Fields(name=id_))
     elif isinstance(body, tx.Subscribe):
-        account = next((it for it in genesis.accounts if it.id == body.securities_account), None)
+        matches = (account for account in genesis.accounts if account.id == body.securities_account)
+        account = next(matches, None)
         if account and genesis.roles.get(account.custodian) == "dealer":
-            yield banks, Detail(details.NO_CLIENT, Fields(name=account.id))
+            yield banks_since, Detail(details.NO_CLIENT, Fields(name=account.id))
 
 
 def advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
     """The upgrade that a transaction needs, if old rules refused it with ``detail``; else empty."""
     needs = refusals(genesis, sender, sent)
-    later = {refusal: since for since, refusal in needs if since > genesis.rules_version}
+    version_by_refusal = {
+        refusal: since for since, refusal in needs if since > genesis.rules_version
+    }
     if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == "vasp":
-        # An exchange that is refused so has used its own account, which genesis may not have.
-        own = Detail(details.NO_CLIENT, Fields(name=sent.body.securities_account))
+        # An exchange gets this refusal for ordering into its own account. That account may have
+        # been opened after genesis, so it is not looked up.
+        own_account_refusal = Detail(details.NO_CLIENT, Fields(name=sent.body.securities_account))
         if not genesis.rules.exchanges_subscribe:
-            later.setdefault(own, RuleSet.exchanges_subscribe.since)
-    if decode_refusal(detail, sent.type) not in later:
+            version_by_refusal.setdefault(own_account_refusal, RuleSet.exchanges_subscribe.since)
+    if decode_refusal(detail, sent.type) not in version_by_refusal:
         return ""
-    version = max(later.values())
+    version = max(version_by_refusal.values())
     return f"this needs rules version {version}: first send RULES_UPGRADE with version = {version}"

@@ -1,7 +1,7 @@
-"""Decodes the stored detail of a refusal into a typed value.
+"""Decodes the explanation (*detail*) in a refused transaction's receipt into a typed value.
 
-Receipts hash their details as English text, so the text is all that a reader gets. Outputs call
-``decode_refusal`` and word its result; they never read the text themselves.
+A receipt stores its detail only as English text, which is hashed and can never change. Outputs call
+``decode_refusal`` and write their own sentence from its result; they never parse the text.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ from nodes.ledger.values.role_refusals import (
 from nodes.ledger.versions import RULES_V8
 
 Refusal: TypeAlias = details.Detail | Problem | Referenced | RoleRefusal
-"""A filled template, an error in a series' terms, a repeated first result, or a wrong role."""
+"""A decoded detail: a message template with its values, an error in a security's terms, the first
+result of a transaction that was sent again, or a wrong role."""
 
 
 def decode_refusal(detail: str, type_name: str = "", body: Body | None = None) -> Refusal | None:
@@ -34,7 +35,7 @@ def decode_refusal(detail: str, type_name: str = "", body: Body | None = None) -
     transaction's type, and those about terms its body."""
     if isinstance(body, SeriesDefine):
         series = from_body(body)
-        # Version 9 has reworded the problems of a commodity.
+        # Rules version 9 words a commodity's problems differently, so try version 8's too.
         for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
             if problem.detail == detail:
                 return problem
@@ -49,7 +50,8 @@ def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
         refusals.append(WrongSender(role, transaction))
         if transaction == "PARTY_REGISTER":
             refusals.extend(WrongRegistration(role, new_role) for new_role in get_args(Role))
-    # The table decides, because "dealer must co-sign" can also name a party with that id.
+    # Only the role table's co-signers count: "dealer must co-sign" can also mean a party whose id
+    # happens to be "dealer".
     for row in ROWS:
         if row.transaction == transaction and row.co_signers in get_args(Role):
             refusals.append(NoCosigner(row.co_signers))

@@ -1,9 +1,12 @@
-"""Splits an accepted receipt into the deals that it settles.
+"""Splits an accepted receipt into the deals that it settles, for statements and reports.
 
-One receipt may settle many bids, or pay many holders. The deals' ``changes`` add up to its
-postings, except that a netting is told by the payments that follow it. Reserving, freezing and
-pledging change no balance, so they are no deals. The splitting relies on the order of postings,
-which is hashed, and so is the same in all releases.
+A receipt lists only *postings*: changes of single balances. One receipt may settle many bids or pay
+many holders, and this module groups its postings into one deal for each. It relies on the order of
+the postings, which is hashed and so is the same in all releases.
+
+The deals' ``changes`` add up to the postings. The exception is a netting of queued payments, which
+yields no deal because each payment has its own receipt. Reserving, freezing and pledging change no
+total balance, so they are no deals.
 """
 
 from __future__ import annotations
@@ -31,17 +34,17 @@ class SettledDeal(msgspec.Struct, frozen=True, gc=False):
     kind: SettledKind
     giver: str
     taker: str
-    """Each side is empty unless it is one account."""
+    """Like ``giver``, an account's id; empty if that side is not exactly one account."""
     asset: str
     quantity: int | None
     changes: Mapping[tuple[str, str], int]
     """The change of each balance, by account and asset."""
     currency: str = ""
     cash: int | None = None
-    """With accrued interest, and before ``tax``."""
+    """The cash, with accrued interest and before ``tax``."""
     tax: int = 0
     orderer: str = ""
-    """For an allotment or a buy-back: the account from which the holder gave."""
+    """For an allotment or a buy-back: the account from which the investor paid or delivered."""
 
 
 def settled_deals(
@@ -101,8 +104,8 @@ def _one_way(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[Settled
 
 
 def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[SettledDeal]:
-    """Each pair of postings is a move: a matched trade's reservations, the delivery, the payment,
-    and then each coupon that the seller passes on."""
+    """Yield a trade, and each coupon that the seller passes on. The postings come in (debit,
+    credit) pairs: any reservations, the delivery, the payment, and then the coupons."""
     pairs = zip(postings[::2], postings[1::2], strict=True)
     moves = [(debit, credit) for debit, credit in pairs if debit.account != credit.account]
     (sold, bought), (paid, received), *claims = moves
@@ -114,15 +117,18 @@ def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[Settl
 
 
 def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
-    """Each filled bid or order moves cash, and then mints or burns. Pairs of postings may follow
-    it: for the tax on a missed coupon, for that coupon, and for a refund."""
-    left, series = deque(postings), ""
-    while left:
-        first, second = left.popleft(), left.popleft()
+    """Yield the deals of an auction's or offer's settlement.
+
+    Each filled bid or order has two postings of cash, and then one that mints or burns. Pairs of
+    postings may follow: the tax on a coupon that a late delivery missed, that coupon, and a refund.
+    """
+    remaining, series = deque(postings), ""
+    while remaining:
+        first, second = remaining.popleft(), remaining.popleft()
         if first.partition == "reserved" and first.account == second.account:
-            continue
-        if left and left[0].asset != first.asset:
-            goods = left.popleft()
+            continue  # a refund, which only releases a reservation
+        if remaining and remaining[0].asset != first.asset:
+            goods = remaining.popleft()
             series, changes = goods.asset, _net((first, second, goods))
             terms = series, abs(goods.delta), changes, second.asset, second.delta
             if goods.delta > 0:
@@ -134,7 +140,9 @@ def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
                     "buy-back", goods.account, first.account, *terms, orderer=goods.account
                 )
         elif first.delta > 0:  # only tax is credited before it is debited
-            coupon = _missed_coupon("coupon", series, left.popleft(), left.popleft(), first.delta)
+            coupon = _missed_coupon(
+                "coupon", series, remaining.popleft(), remaining.popleft(), first.delta
+            )
             yield coupon
             yield _tax(coupon, first.account)
         else:
@@ -174,13 +182,17 @@ def _income(
             taxes[cash_accounts.get(holder, holder)] += int(value)
     # The first posting debits the issuer for all holders. The authority may be a holder too, so
     # only its tax is taken out.
-    own = list(postings[1:] if int(data["paid"]) else postings)
-    repayments = [posting for posting in own if posting.asset == currency and posting.delta < 0]
-    own = [posting for posting in own if posting.asset != currency or posting.delta > 0]
-    own.append(Posting(authority, currency, "free", -taxes.total()))
+    holder_postings = list(postings[1:] if int(data["paid"]) else postings)
+    repayments = [
+        posting for posting in holder_postings if posting.asset == currency and posting.delta < 0
+    ]
+    holder_postings = [
+        posting for posting in holder_postings if posting.asset != currency or posting.delta > 0
+    ]
+    holder_postings.append(Posting(authority, currency, "free", -taxes.total()))
     by_payee: dict[str, list[Posting]] = defaultdict(list, {payee: [] for payee in taxes})
     payees = set(cash_accounts.values())
-    for posting in own:
+    for posting in holder_postings:
         # Frozen and reserved income stays in the account of the securities.
         account = posting.account
         is_paid_out = account in payees and (posting.asset, posting.partition) == (currency, "free")

@@ -1,9 +1,13 @@
-"""Gridlock resolution: the most payments that can settle at once, in each payer's order.
+"""Gridlock resolution: finds the most queued payments that can settle at once, in each payer's
+order.
+
+If A owes B and B owes A, neither may have the cash to pay first, but both can pay together. A
+``Lot`` is one payment's source, target, asset and amount.
 
 This is the algorithm of Bech and Soramäki, "Gridlock Resolution in Interbank Payment Systems"
-(2001). It starts with all payments, and takes the last one from a payer that would be overdrawn
-until none would. A payer that is overdrawn with the most that it can still receive is overdrawn in
-every solution that has this payment, so the result contains every other solution.
+(2001). It starts with all payments, and drops the last one of a payer that would be overdrawn,
+until none would. Dropping payments never gives that payer more cash, so no solution can include the
+dropped one. The result therefore contains every other solution.
 """
 
 from __future__ import annotations
@@ -40,5 +44,6 @@ def resolve(lots: Sequence[Lot], free: Mapping[Holding, int]) -> list[int]:
             lot = lots[queues[payer].pop()]
             balances[payer] += lot.amount
             balances[lot.target, lot.asset] -= lot.amount
+            # The payee has lost this income, and may be overdrawn in turn.
             unchecked.append((lot.target, lot.asset))
     return sorted(index for queue in queues.values() for index in queue)

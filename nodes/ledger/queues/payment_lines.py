@@ -1,9 +1,13 @@
-"""Caches queued payments by payer, so that netting retries only those that may now settle.
+"""Keeps queued payments by payer, so that netting retries only those that may now settle.
 
-After a settlement cycle, no set of the remaining payments can settle. So a later solution must
-include a woken payment: one that is new, is no longer forbidden, follows a removed one, or whose
-payer has more cash. Each of its other payers is paid, directly or not, by a woken one; otherwise a
-part of it would have been a solution before.
+A *line* is the queue of one account in one asset. A payment's *turn* is its sort key in the line:
+urgent ones first, then by arrival. Netting (``netting.resolve``) finds the payments that can settle
+together, but running it on the whole queue in every block would be slow.
+
+After a block's netting, no set of the remaining payments can settle. So a later solution must
+include a *woken* payment: one that is new, is no longer forbidden, follows a removed one, or whose
+payer has more cash. The solution's other payers all receive money, directly or not, from a woken
+payment; otherwise their part could have settled before.
 """
 
 from __future__ import annotations
@@ -36,18 +40,21 @@ class _Line:
         self.left = 0
         """The payer's free balance if all queued payments of all payers settled."""
         self.dropped = 0
+        """During a search: the number of payments at the end of the line that are ruled out."""
         self.spare = 0
-        """During a search: the number of payments ruled out, and their net effect on ``left``."""
+        """During a search: the net effect on ``left`` of all payments that are ruled out."""
 
     def kept(self) -> Iterator[tuple[Turn, int, _Line, Payment]]:
         return islice(self.entries, len(self.entries) - self.dropped)
 
     def can_pay(self, turn: Turn) -> bool:
         """Whether a payment at ``turn`` or later has not been ruled out yet."""
+        # ``~n`` is ``-n - 1``: the index of the last payment that is not ruled out.
         return self.dropped < len(self.entries) and self.entries[~self.dropped][0] >= turn
 
     def drop(self, payees: set[_Line]) -> None:
-        """Rule out the payer's last payments until it isn't overdrawn; add to ``payees``."""
+        """Rule out the payer's last payments until it isn't overdrawn, and add their payees to
+        ``payees``."""
         entries, dropped, balance = self.entries, self.dropped, self.left + self.spare
         while balance < 0:
             dropped += 1
@@ -101,11 +108,12 @@ class PaymentLines:
 
     def candidates(self) -> list[Payment]:
         """The queued payments to try, in turn; they include all that can settle."""
-        found: set[_Line] = set()
+        reached: set[_Line] = set()
         touched: set[_Line] = set()
         for payer, turn in sorted(self.woken.items(), key=itemgetter(1), reverse=True):
-            found.update(_downstream(self._lines[payer], turn, found, touched))
-        entries = sorted(entry for line in found for entry in line.kept())
+            reached.update(_downstream(self._lines[payer], turn, reached, touched))
+        entries = sorted(entry for line in reached for entry in line.kept())
+        # Undo the search's marks, so that the next search starts clean.
         for line in touched:
             line.dropped = line.spare = 0
         return [payment for _, _, _, payment in entries]

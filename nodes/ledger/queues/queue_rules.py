@@ -1,7 +1,10 @@
 """The rules of the payment queue: which payments may enter it, which expire, and which settle.
 
-The rules read no state and write no receipt. The ledger applies them to transactions, and
-``plain_payments`` applies them to the payments of a screened run.
+A payment waits in the queue until its payer has the cash, or until it can be netted against others.
+A *firm* is a bank or exchange, and its *customers* are the investors whose accounts it keeps.
+
+The rules read no state and write no receipt. The ledger applies them to transactions, and the fast
+path ``plain_payments`` applies them to payments that it settles without blocks.
 """
 
 from __future__ import annotations
@@ -27,7 +30,8 @@ MAX_WAITING_PER_CUSTODIAN: Final = 5_000
 """The most places that one firm's customers take together, from rules version 8 on."""
 
 OPEN_TO_CUSTOMERS: Final = 8_000
-"""The length from which the queue admits only firms, likewise. No one firm can fill the rest."""
+"""From rules version 8 on, the queue length at which customers are refused. The remaining places
+are for firms, and no single firm can fill them."""
 
 
 class QueueRules(PaymentLines):
@@ -110,13 +114,14 @@ class QueueRules(PaymentLines):
         return funded if len(allowed) == len(funded) else _funded(allowed, free)
 
     def settles_at_once(self, source: Holding, amount: int, free: int) -> bool:
-        """Whether a permitted payment that is the last of its block is sure to be ``settleable``:
-        it is first in its line, and needs no incoming cash."""
+        """Whether a permitted payment that comes last in its block is sure to settle: its payer has
+        no other payment waiting, and needs no incoming cash."""
         line = self._lines.get(source)
         return amount <= free and not (line and line.entries)
 
 
 def _funded(payments: list[Payment], free: Callable[[Holding], int]) -> list[Payment]:
+    """The payments that can settle together without an overdraft."""
     if not payments:
         return payments
     lots = [payment.lot for payment in payments]
