@@ -25,7 +25,7 @@ from consensus.types import Sequence
 from nodes import tree_pieces
 from nodes.block import HEADERS, Header
 from nodes.state_tree import StateTree
-from nodes.tree_pieces import Puzzle, cut
+from nodes.tree_pieces import TreeAssembler, cut
 from nodes.wal import decoded
 
 Trees = tuple[StateTree, StateTree]
@@ -69,9 +69,9 @@ class Snapshots:
         """The checkpoints that peers were still fetching at the last stable checkpoint."""
         self._target: CheckpointState | None = None
         self._header: Header | None = None
-        self._entries: Puzzle | None = None
-        self._replies: Puzzle | None = None
-        self._earlier: Puzzle | None = None
+        self._entries: TreeAssembler | None = None
+        self._replies: TreeAssembler | None = None
+        self._earlier: TreeAssembler | None = None
         """The partly assembled state tree of an earlier target, for reuse."""
 
     # -- serving -----------------------------------------------------------------------
@@ -126,7 +126,10 @@ class Snapshots:
         """Begin to fetch ``state``, reusing the pieces of any unfinished transfer."""
         if self._entries is not None:
             self._earlier = self._entries
-        before, self._replies = self._replies, Puzzle(state.reply_root, *self._local_trees(1))
+        before, self._replies = (
+            self._replies,
+            TreeAssembler(state.reply_root, *self._local_trees(1)),
+        )
         if before is not None:
             self._replies.resume(before)
         self._target = state
@@ -162,7 +165,7 @@ class Snapshots:
         if not tree_pieces.is_right(header.hash, self._target.header_hash):
             return False
         self._header = header
-        self._entries = Puzzle(header.state_root, *self._local_trees(0))
+        self._entries = TreeAssembler(header.state_root, *self._local_trees(0))
         if self._earlier is not None:
             self._entries.resume(self._earlier)
         return True

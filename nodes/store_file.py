@@ -165,7 +165,7 @@ class StoreFile:
         log = tuple(log)
         backed = records
         if self._backs is not None:
-            backed = records[: _backed(records, log, self._owner, self._backs)]
+            backed = records[: _count_safe_records(records, log, self._owner, self._backs)]
         start = self._read(backed, log)
         self._stored_height = start.blocks[-1].header.height if start.blocks else 0
         if len(backed) < len(records) and start.reset is None:
@@ -230,7 +230,9 @@ class StoreFile:
         return snapshot if snapshot.holds_together else None
 
 
-def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs) -> int:
+def _count_safe_records(
+    records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs
+) -> int:
     """Count the leading records that are safe to boot from. They end before the first block whose
     certificate has a vote of ``owner`` that is missing from the vote log (PBFT rule 23).
 

@@ -82,7 +82,7 @@ def is_right(found: Digest, wanted: Digest) -> bool:
     return found == wanted
 
 
-class Puzzle:
+class TreeAssembler:
     """Assembles the tree with a given root from fetched pieces and matching local subtrees."""
 
     def __init__(self, root: Digest, *local_trees: StateTree) -> None:
@@ -106,7 +106,7 @@ class Puzzle:
     def complete(self) -> bool:
         return not self._missing
 
-    def resume(self, before: Puzzle) -> None:
+    def resume(self, before: TreeAssembler) -> None:
         """Reuse the pieces that ``before``, an unfinished transfer of an older state, collected."""
         self._found.update(before._found)
         self._branches.update(before._branches)

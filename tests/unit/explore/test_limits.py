@@ -11,7 +11,7 @@ from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.shrink.passes import default_limits
 from chainsim.runs.assembly.settings import parameters
 from consensus.parameters import DEFAULT_LIMITS
-from nodes.tree_pieces import Puzzle
+from nodes.tree_pieces import TreeAssembler
 from scenarios.loader import load
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
@@ -57,7 +57,9 @@ def test_faults_during_state_transfer_expose_a_mutant_that_accepts_forged_branch
     monkeypatch.setattr(transfers, "CHANCE", 1_000_000)
     base = load("explore-base")
     check = "is_right(branch_hash(piece.bitmap, piece.children), wanted)"
-    (mutant,) = table(0, [("forged", "liveness", ((Puzzle, "add", check, "True"),))]).values()
+    (mutant,) = table(
+        0, [("forged", "liveness", ((TreeAssembler, "add", check, "True"),))]
+    ).values()
     model = replace(model_of(base), sizes=(4,), kinds=("isolate", "mangle", "byzantine"))
     assert mutant.apply is not None
     with mutant.apply():

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from nodes import tree_pieces
 from nodes.state_tree import StateTree
-from nodes.tree_pieces import PIECE_BYTES, Piece, Puzzle, cut
+from nodes.tree_pieces import PIECE_BYTES, Piece, TreeAssembler, cut
 
 keys = st.integers(0, 400).map(lambda n: b"key-%d" % n)
 maps = st.dictionaries(keys, st.binary(max_size=4), max_size=60)
@@ -22,7 +22,7 @@ def large(count: int, size: int = 200) -> StateTree:
     return tree_of({b"account-%d" % n: b"%d" % n * size for n in range(count)})
 
 
-def solve(puzzle: Puzzle, source: StateTree) -> list[str]:
+def solve(puzzle: TreeAssembler, source: StateTree) -> list[str]:
     """Fetch all missing pieces from ``source``; return the requested prefixes in order."""
     asked = []
     while not puzzle.complete:
@@ -40,7 +40,7 @@ def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     own: dict[bytes, bytes], wanted: dict[bytes, bytes]
 ) -> None:
     source = tree_of(wanted)
-    puzzle = Puzzle(source.root, tree_of(own))
+    puzzle = TreeAssembler(source.root, tree_of(own))
     solve(puzzle, source)
     assert puzzle.tree().root == source.root
     assert dict(puzzle.tree().items()) == wanted
@@ -61,7 +61,7 @@ def test_tree_diff_contains_exactly_the_changed_entries(
 
 def test_rule_22_pieces_are_bounded_and_small_subtrees_travel_whole() -> None:
     source = large(1_000)
-    puzzle = Puzzle(source.root)
+    puzzle = TreeAssembler(source.root)
     asked = solve(puzzle, source)
     assert puzzle.tree().root == source.root
     sizes = [len(cut(source, prefix) or b"") for prefix in asked]
@@ -71,7 +71,7 @@ def test_rule_22_pieces_are_bounded_and_small_subtrees_travel_whole() -> None:
 
 def test_rule_22_leaf_larger_than_the_piece_limit_is_transferred() -> None:
     source = tree_of({b"a": b"x" * 2 * PIECE_BYTES, b"b": b"y", b"c": b"z"})
-    puzzle = Puzzle(source.root)
+    puzzle = TreeAssembler(source.root)
     solve(puzzle, source)
     assert dict(puzzle.tree().items())[b"a"] == b"x" * 2 * PIECE_BYTES
 
@@ -80,20 +80,20 @@ def test_rule_22_leaf_larger_than_the_piece_limit_is_transferred() -> None:
 def test_rule_22_state_transfer_requests_only_differing_subtrees() -> None:
     own = large(5_000)
     source = own.update([(b"account-77", b"changed"), (b"new", b"account")])
-    whole = len(solve(Puzzle(source.root), source))
-    asked = len(solve(Puzzle(source.root, own), source))
+    whole = len(solve(TreeAssembler(source.root), source))
+    asked = len(solve(TreeAssembler(source.root, own), source))
     assert whole > 250
     assert asked <= 6  # the branches and leaves on two paths
-    assert not solve(Puzzle(own.root, own), own)
+    assert not solve(TreeAssembler(own.root, own), own)
 
 
 @pytest.mark.slow
 def test_rule_22_fetched_pieces_are_reused_for_a_newer_target() -> None:
     early = large(5_000)
     late = early.update([(b"account-77", b"changed")])
-    first = Puzzle(early.root)
+    first = TreeAssembler(early.root)
     solve(first, early)
-    second = Puzzle(late.root)
+    second = TreeAssembler(late.root)
     second.resume(first)
     assert len(solve(second, late)) <= 4
     assert second.tree().root == late.root
@@ -102,7 +102,7 @@ def test_rule_22_fetched_pieces_are_reused_for_a_newer_target() -> None:
 @pytest.mark.parametrize("count", [3, 1_000])
 def test_rule_22_corrupt_piece_is_refused_at_any_depth(count: int) -> None:
     source = large(count)
-    puzzle = Puzzle(source.root)
+    puzzle = TreeAssembler(source.root)
     while not puzzle.complete:
         prefix = next(iter(puzzle.missing))
         piece = cut(source, prefix)
