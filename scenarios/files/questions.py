@@ -31,9 +31,9 @@ MAX_TRIALS: Final = 30
 """The maximum number of times that a refused file is read again."""
 MAX_UNSAMPLED: Final = 5_000
 """Trials read only a sample of a table with more rows than this, or ten times as many cells."""
-_ENDS: Final = 500
+_SAMPLED_END_ROWS: Final = 500
 """The maximum number of rows that a sample takes from each end of a table."""
-_VALUES: Final = 100
+_SAMPLED_VALUES: Final = 100
 """The number of each column's distinct values that a sample includes."""
 
 _CHOICES: Final = {
@@ -63,7 +63,9 @@ def refusal(
     if cause is not None and not isinstance(cause, OptionNeeded):
         return [explained(cause, options)]
     trials = _Trials(read)
-    asked, error = trials.after(options) if cause is None else trials.following(cause, options)
+    asked, error = (
+        trials.questions_from(options) if cause is None else trials.questions_after(cause, options)
+    )
     paths = {path for question in asked for path in _paths(question.options)}
     for path in (candidate for candidate in _paths(unanswered) if candidate not in paths):
         entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
@@ -123,22 +125,22 @@ class _Trials:
 
     def __init__(self, read: Callable[[Reading], Any]) -> None:
         self._read: Final = read
-        self._left = MAX_TRIALS
+        self._trials_left = MAX_TRIALS
 
-    def after(self, options: Reading) -> tuple[list[OptionNeeded], FileError | None]:
+    def questions_from(self, options: Reading) -> tuple[list[OptionNeeded], FileError | None]:
         """Runs trials from ``options``; returns their questions, and any error that ended them."""
-        if not self._left:
+        if not self._trials_left:
             return [], None
-        self._left -= 1
+        self._trials_left -= 1
         try:
             self._read(replace(_for_trial(options), is_strict=True))
         except OptionNeeded as question:
-            return self.following(question, options)
+            return self.questions_after(question, options)
         except FileError as error:
             return [], error
         return [], None
 
-    def following(
+    def questions_after(
         self, question: OptionNeeded, options: Reading
     ) -> tuple[list[OptionNeeded], FileError | None]:
         """Returns ``question`` and the questions that follow from its example answers, with any
@@ -146,7 +148,7 @@ class _Trials:
         outcomes = []
         for example in question.examples:
             if (further := options.assuming(example)) != options.resolved():
-                outcomes.append(self.after(further))
+                outcomes.append(self.questions_from(further))
                 meanings = example.get("meanings", {})
                 guesses = {name: field for name, field in meanings.items() if field != IGNORE}
                 for later in outcomes[-1][0]:
@@ -163,15 +165,16 @@ class _Trials:
 
 def sampled(sheet: Sheet) -> Sheet:
     """Reduces a long sheet to a sample for trials: the rows at both ends, and for each column the
-    first row with an empty cell and the first row with each of its first ``_VALUES`` values."""
+    first row with an empty cell and the first row with each of its first ``_SAMPLED_VALUES``
+    values."""
     count, size = len(sheet.rows), sum(len(row.cells) for row in sheet.rows)
     if max(count, size // 10) <= MAX_UNSAMPLED:
         return sheet
-    # Wide tables get fewer rows: about ``10 * _ENDS`` cells at each end.
-    ends = min(_ENDS, 10 * _ENDS * count // size + 1)
+    # Wide tables get fewer rows: about `10 * _SAMPLED_END_ROWS` cells at each end.
+    ends = min(_SAMPLED_END_ROWS, 10 * _SAMPLED_END_ROWS * count // size + 1)
     kept = {*range(ends), *range(count - ends, count)}
     for cells in zip_longest(*(row.cells for row in sheet.rows), fillvalue=""):
-        values = {*islice(dict.fromkeys(cells), _VALUES), *([""] if "" in cells else ())}
+        values = {*islice(dict.fromkeys(cells), _SAMPLED_VALUES), *([""] if "" in cells else ())}
         kept.update(map(cells.index, values))
     return replace(sheet, rows=tuple(sheet.rows[index] for index in sorted(kept)))
 

@@ -62,7 +62,7 @@ def abridged(lines: Sequence[int]) -> list[int | str]:
 
 
 def converted(
-    found: Table,
+    table: Table,
     convert: Callable[[Record], T],
     options: Reading,
     records: Iterable[Record] | None = None,
@@ -74,7 +74,7 @@ def converted(
     """
     summary, values, readable, lines = options.summary, [], [], []
     first: FileError | None = None
-    for record in found.records if records is None else records:
+    for record in table.records if records is None else records:
         is_hidden = record.line in summary.hidden_lines
         before = None
         # Converting a row adds to the summary's totals. With a copy, that can be undone for a
@@ -104,5 +104,5 @@ def converted(
         summary.rows = len(readable)
         text = f"rows skipped as unreadable: {len(lines):,} (line {listed(lines)})"
         summary.note(f"{text}; the first: {first.message}")
-    doubt_dates(found, summary)
-    return values, replace(found, records=tuple(readable))
+    doubt_dates(table, summary)
+    return values, replace(table, records=tuple(readable))

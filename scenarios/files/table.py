@@ -161,14 +161,14 @@ def _selecting_columns(header: Header, options: Reading) -> list[int]:
     ]
 
 
-def _check_options(found: Table, names: list[str], options: Reading) -> None:
+def _check_options(table: Table, names: list[str], options: Reading) -> None:
     """Raises ``FileError`` for an entry of ``ignore`` or ``units`` that names nothing."""
     known = set(map(header_key, names))
     for name in options.ignore:
         if name not in (SECTION, REST) and header_key(name) not in known:
             text = f"ignore names the unknown column {quoted(name)}{did_you_mean(name, names)}"
             raise FileError(text, remedy=Remedy.OPTION)
-    for key in options.units.keys() - found.headers.keys() - options.defaults.keys():
+    for key in options.units.keys() - table.headers.keys() - options.defaults.keys():
         raise FileError(f"units.{key} has no effect: no column has the {key}", remedy=Remedy.OPTION)
 
 

@@ -29,7 +29,7 @@ _SAMPLED: Final = 1000
 
 
 def account_for(
-    found: Table,
+    table: Table,
     columns: tuple[Column, ...],
     options: Reading,
     *,
@@ -42,27 +42,27 @@ def account_for(
     ``HARMLESS``. Return the indexes of the harmless columns. Raises ``OptionNeeded``.
     """
     chosen = {header_key(header) for header in (*used, *options.where)}
-    unread = {n: header for n, header in found.unread.items() if header_key(header) not in chosen}
+    unread = {n: header for n, header in table.unread.items() if header_key(header) not in chosen}
     options.summary.ignored += unread.values()
     unused: dict[str, list[str]] = {}
     for index, header in unread.items():
         if options.ignores(header):
             continue
-        name, cells = words(header), [record.at(index) for record in found.records]
+        name, cells = words(header), [record.at(index) for record in table.records]
         field = match(header, columns)  # another column is read as this field
         is_replaced = field and (name.endswith(" name") or field[0].key in options.columns)
         is_index = name in (f"column {index + 1}", "unnamed 0") and counts_rows(cells)
         is_harmless = HARMLESS.fullmatch(name) or (harmless and re.fullmatch(harmless, name))
         if not (is_harmless or is_replaced or is_index):
             unused[header] = cells
-    headings = [record.section for record in found.records]
+    headings = [record.section for record in table.records]
     if len(set(headings)) > 1 and SECTION not in (*chosen, *options.ignore):
         unused[SECTION] = headings
-    read = "".join(f"; {quoted(header)} is the {key}" for key, header in found.headers.items())
+    read = "".join(f"; {quoted(header)} is the {key}" for key, header in table.headers.items())
     fields = [column for column in columns if column.key not in options.columns]
     asked = {name: unused[name] for name in unused if name == SECTION or not options.ignores_rest}
     if asked:
-        fields = possible_fields(fields, asked, found.headers, options)
+        fields = possible_fields(fields, asked, table.headers, options)
     question(asked, options, fields, read if columns else "")
     return [
         n for n, header in unread.items() if header not in unused and not options.ignores(header)
@@ -92,15 +92,15 @@ def _values(cells: Iterable[str]) -> list[str]:
     return [cell[:60] for cell, _ in Counter(filter(None, cells)).most_common()]
 
 
-def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str) -> None:
+def refuse_contradictions(table: Table, options: Reading, home: str, *keys: str) -> None:
     """Raises ``OptionNeeded`` if an unread column contradicts the default of all rows.
 
     It does if at least half its distinct values name another currency, asset or unit. ``keys``
     selects which of these three to check; ``home`` is the default currency.
     """
-    unit, directory = found.units.get("amount", ""), options.directory
-    stated = unit_of(unit, found.codes).currency if is_unit(unit, found.codes) else ()
-    usual = {*(stated or next(iter(titles(found.remarks, found.codes).currencies), (home,)))}
+    unit, directory = table.units.get("amount", ""), options.directory
+    stated = unit_of(unit, table.codes).currency if is_unit(unit, table.codes) else ()
+    usual = {*(stated or next(iter(titles(table.remarks, table.codes).currencies), (home,)))}
     usual |= {options.defaults.get("currency") or options.defaults.get("asset", ""), ""}
 
     def names_other(key: str, cell: str) -> bool:
@@ -109,15 +109,15 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
             return is_scale and "amount" not in options.units
         name = options.names.get(cell, cell)
         if key == "asset":
-            return "isin" not in found.headers and bool({*names.series_in(name, directory)} - usual)
+            return "isin" not in table.headers and bool({*names.series_in(name, directory)} - usual)
         is_word = len(cell) == 3 and not cell.isupper()  # "Top" is no currency
         code = names.currency_code(name, directory, local_signs=False)
         return not is_word and (code or "") not in usual
 
-    for index, header in found.unread.items():
-        cells = [] if options.ignores(header) else [record.at(index) for record in found.records]
+    for index, header in table.unread.items():
+        cells = [] if options.ignores(header) else [record.at(index) for record in table.records]
         values = _values(cells)[:_SAMPLED]
-        for key in (field for field in keys if field not in found.headers):
+        for key in (field for field in keys if field not in table.headers):
             contrary = [value for value in values if names_other(key, value)]
             if contrary and 2 * len(contrary) >= len(values):
                 text = f"{quoted(contrary[0])} in the column {quoted(header)} may be the {key}"

@@ -28,10 +28,10 @@ Reader = Callable[[list[Sheet], Reading], Content]
 """Finds one kind of table among some sheets, and converts it."""
 
 
-def read_chosen(reader: Reader, found: list[Sheet], options: Reading) -> Content:
+def read_chosen(reader: Reader, sheets: list[Sheet], options: Reading) -> Content:
     """Read the sheet that the option ``sheet`` names, or else preferably a visible one. Raises
     ``FileError``."""
-    candidates = _with_headers(_named(found, options), options)
+    candidates = _with_headers(_named(sheets, options), options)
     visible = [sheet for sheet in candidates if not sheet.is_hidden]
     hidden = [sheet.name for sheet in candidates if sheet.is_hidden and sheet.rows]
     if options.sheet is not None or not hidden:
@@ -43,33 +43,33 @@ def read_chosen(reader: Reader, found: list[Sheet], options: Reading) -> Content
         options.summary.advise(f"{text} table; if that is the right sheet", {"sheet": name})
     else:
         content = _read_visible(reader, visible, hidden, options)
-    if len(found) > 1 and options.summary.sheet:
+    if len(sheets) > 1 and options.summary.sheet:
         options.summary.notes.insert(0, f"sheet: {quoted(options.summary.sheet)}")
     _warn_of_hidden_rows(options)
     return content
 
 
-def _named(found: list[Sheet], options: Reading) -> list[Sheet]:
+def _named(sheets: list[Sheet], options: Reading) -> list[Sheet]:
     """The sheet that the option ``sheet`` names, or all of them. Raises ``FileError``."""
     if options.sheet is None:
-        return found
-    if named := [sheet for sheet in found if sheet.name == options.sheet]:
+        return sheets
+    if named := [sheet for sheet in sheets if sheet.name == options.sheet]:
         return named
-    known = ", ".join(sheet.name for sheet in found if sheet.name)
+    known = ", ".join(sheet.name for sheet in sheets if sheet.name)
     there = f"its sheets are {known}" if known else "only workbooks have sheets"
     raise FileError(f'the file has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION)
 
 
-def _with_headers(found: list[Sheet], options: Reading) -> list[Sheet]:
+def _with_headers(sheets: list[Sheet], options: Reading) -> list[Sheet]:
     """Add the option ``header``, if it is given, to each sheet as a row."""
     if not options.header:
-        return found
+        return sheets
     width = len(options.header)  # prefer the separator that gives most rows this many cells
-    found = sorted(
-        found,
+    sheets = sorted(
+        sheets,
         key=lambda sheet: -sum(len(row.cells) == width for row in sheet.rows if sheet.separator),
     )
-    return [with_header(sheet, options.header) for sheet in found]
+    return [with_header(sheet, options.header) for sheet in sheets]
 
 
 def _needs_hidden(
@@ -85,13 +85,13 @@ def _needs_hidden(
     return _trial(reader, every, options) is None
 
 
-def _trial(reader: Reader, found: list[Sheet], options: Reading) -> FileError | None:
+def _trial(reader: Reader, sheets: list[Sheet], options: Reading) -> FileError | None:
     """The error that reading these sheets raises. The scenario gets no parties from the trial."""
     summary = FileSummary(file=options.file, decimals=options.decimals)
     try:
-        if not any(sheet.rows for sheet in found):
+        if not any(sheet.rows for sheet in sheets):
             raise FileError("is empty", remedy=Remedy.EXPORT)
-        reader(found, replace(options, summary=summary, directory=options.directory.detached()))
+        reader(sheets, replace(options, summary=summary, directory=options.directory.detached()))
     except FileError as error:
         return error
     return None

@@ -112,10 +112,10 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     return days
 
 
-def _names_holidays(found: Table, index: int) -> bool:
+def _names_holidays(parsed: Table, index: int) -> bool:
     """Whether an unread column has the holidays' names, in any language. Most names occur once a
     year, perhaps on several days in a row, whereas kinds and regions recur."""
-    header, rows = found.unread[index], list(_dated(found, list(found.records), index))
+    header, rows = parsed.unread[index], list(_dated(parsed, list(parsed.records), index))
     cells = [cell for cell, _ in rows]
     if _OF_KIND.search(words(header)) or regions.names_regions(header, cells):
         return False
@@ -131,9 +131,9 @@ def _names_holidays(found: Table, index: int) -> bool:
     return 4 * len(set(in_year)) >= 3 * len(list(groupby(in_year)))
 
 
-def _doubt_flag(found: Table, index: int, options: Reading) -> None:
+def _doubt_flag(parsed: Table, index: int, options: Reading) -> None:
     """Warn of an unread column with two values, unless they only repeat a part of the date."""
-    rows, header = list(_dated(found, list(found.records), index)), found.unread[index]
+    rows, header = list(_dated(parsed, list(parsed.records), index)), parsed.unread[index]
     values = sorted({cell.casefold() for cell, _ in rows})
     repeats_date = all(cell.title() in f"{day:%Y %B %b %A %a}".split() for cell, day in rows)
     if len(values) == 2 < len(rows) and not repeats_date:
@@ -141,7 +141,7 @@ def _doubt_flag(found: Table, index: int, options: Reading) -> None:
             return  # these are compared with their dates instead
         cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
         question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
-        options.warn(cause, f"{question} holidays", found.records[0].line, ignore=[header])
+        options.warn(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
 
 
 def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
@@ -155,11 +155,11 @@ def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
             return
 
 
-def _dated(found: Table, records: list[Record], index: int) -> Iterator[tuple[str, datetime.date]]:
+def _dated(parsed: Table, records: list[Record], index: int) -> Iterator[tuple[str, datetime.date]]:
     """Yield the cell at ``index`` and the date of each record that has a readable one."""
     for record in records:
         with suppress(FileError):
-            yield record.at(index), found.date(record.required("date"))
+            yield record.at(index), parsed.date(record.required("date"))
 
 
 def _chosen_regions(header: Header, options: Reading) -> dict[str, int]:

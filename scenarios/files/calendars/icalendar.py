@@ -173,7 +173,7 @@ _TIMES: Final = ("DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RE
 _BOOKKEEPING: Final = ("UID", "DTSTAMP", "CREATED", "LAST-MODIFIED", "SEQUENCE")
 _ABSENT: Final = "(none)"
 """The value of a label that an event lacks. An empty value would mean all regions."""
-_FEW: Final = 12
+_FEW_VALUES: Final = 12
 """A property with free text counts as a label if it has this few values (``check_properties``)."""
 
 
@@ -200,7 +200,7 @@ class _Reader:
             labels = _labels(event, places, has_codes)
             places.update(sorted(labels.items()))
             self._labels.update(labels)
-        self._kept: Final[list[dict[str, str]]] = []
+        self._selected: Final[list[dict[str, str]]] = []
         """The places and labels of each event that closes the market."""
         self._unselected: Final[list[dict[str, str]]] = []
         """The places and labels of each holiday that ``where`` leaves out."""
@@ -283,7 +283,7 @@ class _Reader:
         for readings in timing.disputed_rules():
             self._options.summary.warn(f"line {line}: the event {quoted(_title(event))} {readings}")
         if not forced:
-            self._kept.append(places)
+            self._selected.append(places)
 
     def check_properties(self) -> None:
         """Report the properties that may limit holidays to some regions or kinds of event."""
@@ -291,10 +291,10 @@ class _Reader:
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
         titles = len(self.closing)
         for name in dict.fromkeys([*chosen, *self._properties()]):
-            cells = [self._cell(places, name) for places in self._kept]
+            cells = [self._cell(places, name) for places in self._selected]
             is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
             # Text that differs for most holidays only describes them, and so can't be a kind.
-            max_values = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
+            max_values = min(titles - 1, max(_FEW_VALUES, titles // 2)) if is_text else len(cells)
             if name in chosen:
                 cells += [self._cell(places, name) for places in self._unselected]
                 regions.check_choice(name, cells, chosen[name], options)
@@ -308,7 +308,7 @@ class _Reader:
     def _properties(self) -> list[str]:
         """The holidays' properties that aren't ignored. If there are too many to ask about, a
         warning names the rarest instead."""
-        uses = Counter(name for places in self._kept for name in places)
+        uses = Counter(name for places in self._selected for name in places)
         names = [name for name in uses if not self._options.ignores(name)]
         cutoff = max(sorted(uses[name] for name in names)[:-MAX_PROPERTIES], default=0)
         if rare := [name for name in names if uses[name] <= cutoff]:

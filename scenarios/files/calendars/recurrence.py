@@ -20,7 +20,7 @@ from scenarios.errors import WithRemedy
 LAST_YEAR: Final = 2060
 """The last year to which a recurring event is expanded."""
 
-_EACH: Final = "write each day as an event of its own"
+_SEPARATE_EVENTS: Final = "write each day as an event of its own"
 _RULE_PARTS: Final = {"FREQ", "INTERVAL", "WKST", "BYDAY", "BYMONTH"}
 _MONTH_PARTS: Final = _RULE_PARTS | {"BYMONTHDAY", "BYYEARDAY", "BYWEEKNO", "BYSETPOS"}
 _PARTS: Final = {
@@ -75,16 +75,16 @@ class Timing:
             if len(listed(event, name)) > 1:
                 raise ValueError(f"has more than one {name}")
         if "EXRULE" in event:
-            raise WithRemedy(f"has EXRULE: {_EACH}")
+            raise WithRemedy(f"has EXRULE: {_SEPARATE_EVENTS}")
         self._event: Final = event
         start = event["DTSTART"].dt
-        self._own: Final[tzinfo | None] = getattr(start, "tzinfo", None)
+        self._event_zone: Final[tzinfo | None] = getattr(start, "tzinfo", None)
         """The zone in which the event's start is written; None if it has none."""
         self._market: Final[tzinfo | None] = zones.chosen or self._zone(start, zones)
-        self._first: Final = self._in(self._own, start)
+        self._first: Final = self._wall_clock(self._event_zone, start)
         self._length = timedelta()
         if "DTEND" in event:
-            self._length = self._in(self._own, event["DTEND"].dt) - self._first
+            self._length = self._wall_clock(self._event_zone, event["DTEND"].dt) - self._first
         elif "DURATION" in event:
             length = event["DURATION"].dt
             if not isinstance(length, timedelta):
@@ -92,7 +92,9 @@ class Timing:
             self._length = length
         if self._length < timedelta():
             raise ValueError("ends before it starts")
-        starts_a_day = self._first.time() == time() and (not self._own or _is_utc_midnight(start))
+        starts_a_day = self._first.time() == time() and (
+            not self._event_zone or _is_utc_midnight(start)
+        )
         rest = self._length % _DAY
         # Some events end at 23:59 instead of midnight.
         self._has_whole_days: Final = starts_a_day and (not rest or rest >= _LAST_MINUTE)
@@ -100,15 +102,15 @@ class Timing:
     def _zone(self, start: date, zones: Zones) -> tzinfo | None:
         """The zone in which the event's dates count. Raises ``ValueError`` if it is unknown."""
         if not isinstance(start, datetime) or start.tzname() != "UTC":
-            return self._own or zones.declared
+            return self._event_zone or zones.declared
         if zones.declared is None and start.time() != time():
             raise WithRemedy(
                 "is in UTC, so its date depends on the market's time zone; "
                 'name it, like { file = "…", timezone = "Asia/Karachi" }'
             )
-        return zones.declared or self._own
+        return zones.declared or self._event_zone
 
-    def _in(self, zone: tzinfo | None, value: object) -> datetime:
+    def _wall_clock(self, zone: tzinfo | None, value: object) -> datetime:
         """Convert a date or time to the wall clock of ``zone``, by default the market's."""
         if isinstance(value, datetime):
             zone = zone or self._market
@@ -126,7 +128,7 @@ class Timing:
         """The time in the market's zone at which an occurrence with this start begins."""
         if self._is_written_day(value):
             return datetime.combine(value, time())
-        return self._in(self._market, value)
+        return self._wall_clock(self._market, value)
 
     def periods(self, replaced: Iterable[date]) -> Iterator[Period]:
         """Yield each occurrence, except EXDATEs and ``replaced`` ones."""
@@ -140,8 +142,8 @@ class Timing:
             if self._is_written_day(written):
                 end = start + length
             else:
-                end = self._in(self._market, written + length)
-            is_earlier = self._in(self._market, written).date() < written.date()
+                end = self._wall_clock(self._market, written + length)
+            is_earlier = self._wall_clock(self._market, written).date() < written.date()
             yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(written))
 
     def disputed_rules(self) -> Iterator[str]:
@@ -185,15 +187,22 @@ class Timing:
 
     def _starts(self) -> Iterator[tuple[datetime, timedelta]]:
         """Yield the start of each occurrence, with its zone if it has one, and its length."""
-        yield self._first.replace(tzinfo=self._own), self._length
+        yield self._first.replace(tzinfo=self._event_zone), self._length
         for rule in listed(self._event, "RRULE"):
             for start in self._repeated(rule):
-                yield start.replace(tzinfo=self._own), self._length
+                yield start.replace(tzinfo=self._event_zone), self._length
         for extra in self._dates("RDATE"):
             begin, end = extra if isinstance(extra, tuple) else (extra, self._length)
-            start = self._in(self._own, begin)
-            length = end if isinstance(end, timedelta) else self._in(self._own, end) - start
-            yield begin if self._is_written_day(begin) else start.replace(tzinfo=self._own), length
+            start = self._wall_clock(self._event_zone, begin)
+            length = (
+                end
+                if isinstance(end, timedelta)
+                else self._wall_clock(self._event_zone, end) - start
+            )
+            yield (
+                begin if self._is_written_day(begin) else start.replace(tzinfo=self._event_zone),
+                length,
+            )
 
     def _repeated(self, rule: Any) -> Iterator[datetime]:
         """The occurrences after DTSTART, which is the first even if the rule doesn't match it."""
@@ -218,7 +227,7 @@ class Timing:
             or not supported
             or min(int(parts.get("INTERVAL", 1)), 1 if count is None else count) < 1
         ):
-            raise WithRemedy(f"{shown}, which isn't supported: {_EACH}")
+            raise WithRemedy(f"{shown}, which isn't supported: {_SEPARATE_EVENTS}")
         text = ";".join(f"{name}={value}" for name, value in parts.items())
         matching = rruleset()
         for rule_text in [f"{text};BYDAY={group}" for group in days] or [text]:
@@ -232,11 +241,13 @@ class Timing:
         """The inclusive end of a rule, on the event's own wall clock."""
         if not isinstance(until, datetime):
             return datetime.combine(until, time.max)
-        last = self._in(self._own, until)
+        last = self._wall_clock(self._event_zone, until)
         day_after = last.date() + timedelta(1)
         # Midnight in a zone east of UTC (up to UTC+14) is 10:00 UTC or later on the day before.
         # Without a zone, such an end may or may not include the next day's occurrence.
-        unknown = until.tzinfo and not (self._own or self._market) and time(10) <= last.time()
+        unknown = (
+            until.tzinfo and not (self._event_zone or self._market) and time(10) <= last.time()
+        )
         on_eve = (day_after.month, day_after.day) == (self._first.month, self._first.day)
         if unknown and on_eve and last.time() < time(23, 59):
             raise WithRemedy(

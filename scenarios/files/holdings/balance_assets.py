@@ -28,22 +28,22 @@ _OF_SECURITIES: Final = re.compile(r"maturity|coupon|tenor|isin|securit(y|ies) (
 class Assets:
     """The assets of one table's rows, from their cells, headings and titles."""
 
-    def __init__(self, found: Table, options: Reading) -> None:
-        self._found, self._options = found, options
+    def __init__(self, table: Table, options: Reading) -> None:
+        self._table, self._options = table, options
         self._directory = directory = options.directory
-        self._has_column = bool(found.headers.keys() & {"asset", "isin"})
-        self._is_face_value = bool(_FACE_VALUE.search(words(found.headers.get("amount", ""))))
-        headings = {record.section for record in found.records}
+        self._has_column = bool(table.headers.keys() & {"asset", "isin"})
+        self._is_face_value = bool(_FACE_VALUE.search(words(table.headers.get("amount", ""))))
+        headings = {record.section for record in table.records}
         self._headed = {
             heading: series
             for heading in headings
             if (series := names.series_in(heading, directory))
         }
         """Heading -> the series that it names, for the headings that name any."""
-        titles = (row.text for row in found.remarks if row.line < found.records[0].line)
+        titles = (row.text for row in table.remarks if row.line < table.records[0].line)
         self._titled = [named for title in titles for named in names.series_in(title, directory)]
         """The series that the titles above the table name."""
-        below = {row.text for row in found.remarks if row.line > found.records[0].line} & headings
+        below = {row.text for row in table.remarks if row.line > table.records[0].line} & headings
         self.used = (
             [SECTION] if all(text in self._headed or text in CURRENCIES for text in below) else []
         )
@@ -88,12 +88,12 @@ class Assets:
         """Raises ``OptionNeeded`` if the file contradicts the default that amounts are cash."""
         if "account" in record.cells and str(record.cells["account"].value).endswith("/cash"):
             return
-        options, unread = self._options, self._found.unread.values()
+        options, unread = self._options, self._table.unread.values()
         relevant = (title for title in unread if options.is_strict or not options.ignores(title))
         column = next((title for title in relevant if _OF_SECURITIES.search(words(title))), "")
         has_unit = code or re.search(r"[^\d\s.,']", str(record.required("amount").value))
         likely = [*self._directory.series, code or self._options.currencies[""]]
-        header = self._found.headers.get("amount", "")
+        header = self._table.headers.get("amount", "")
         if self._is_face_value:
             cause = f'"{header}" is an amount of securities, but the row names none'
         elif column and not self._has_column:
@@ -102,7 +102,7 @@ class Assets:
             cause, likely = "the row names no asset", likely[-1:]
         else:
             is_cash = CASH.search(words(header)) or has_unit
-            if "amount" in self._options.columns and not (is_cash or "amount" in self._found.units):
+            if "amount" in self._options.columns and not (is_cash or "amount" in self._table.units):
                 cause = f'"{header}" names no asset, and is taken for {likely[-1]}'
                 self._options.doubt(cause, "if so", defaults={"asset": likely[-1]})
             return

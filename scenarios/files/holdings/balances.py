@@ -68,22 +68,22 @@ _KIND_OF_NAME: Final = re.compile(r"\b(bic|swift|code|name)\b")
 def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the rows of ``genesis.balances``; add new holders. Raises ``FileError``."""
     columns = (*COLUMNS, city_column(options), country_column(options))
-    found = table.read(find(sheets, columns, options), columns, options)
-    is_export = _EXPORTED.items() <= found.headers.items()
-    if is_export and "amount" not in found.units:
-        found = msgspec.structs.replace(found, units={"amount": "minor"})
+    register = table.read(find(sheets, columns, options), columns, options)
+    is_export = _EXPORTED.items() <= register.headers.items()
+    if is_export and "amount" not in register.units:
+        register = msgspec.structs.replace(register, units={"amount": "minor"})
         options.summary.note("recognised as an export of chainsim")
-    refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
-    assets, directory = Assets(found, options), options.directory
-    other, bics_and_names = _second_name(found, options)
-    freezes = _exported_freezes(found, options) if is_export else []
-    account_for(found, columns, options, used=(*assets.used, *other, *freezes))
+    refuse_contradictions(register, options, options.currencies[""], "currency", "asset", "unit")
+    assets, directory = Assets(register, options), options.directory
+    other, bics_and_names = _second_name(register, options)
+    freezes = _exported_freezes(register, options) if is_export else []
+    account_for(register, columns, options, used=(*assets.used, *other, *freezes))
     holders = _Holders(options, bics_and_names)
-    names.refuse_unknown_assets(found, options)
-    question_missing_balances(found, options)
+    names.refuse_unknown_assets(register, options)
+    question_missing_balances(register, options)
 
     def row(record: Record) -> Raw:
-        amount = money(found, record, options, "amount", assets.of(record))
+        amount = money(register, record, options, "amount", assets.of(record))
         asset = parse_amount(amount, options.decimals).asset
         if asset in CURRENCIES and asset not in options.currencies:
             codes = ", ".join(f'"{code}"' for code in (*directory.currencies, asset))
@@ -94,36 +94,36 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         holder = holders.of(record, "bonds" if asset in directory.series else "cash")
         return holder | {"amount": amount} | _freeze(record, options)
 
-    rows, found = converted(found, row, options)
+    rows, register = converted(register, row, options)
     holders.question_conflicts()
     owners = [holders.owner_of(balance["account"]) for balance in rows]
-    place_holders(owners, found, options)
+    place_holders(owners, register, options)
     created = {*holders.owners, *holders.custodians}
-    assign_countries(owners, created, found, options, is_export=is_export)
-    check_denominations(rows, found, options)
+    assign_countries(owners, created, register, options, is_export=is_export)
+    check_denominations(rows, register, options)
     balances = Counter(
         (balance["account"], balance["amount"].split()[-1], "frozen_by" in balance)
         for balance in rows
     )
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
-        _warn_of_copies(rows, found, options)
-    headers = {key: words(header) for key, header in found.headers.items()}
+        _warn_of_copies(rows, register, options)
+    headers = {key: words(header) for key, header in register.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
-    return rows, found
+    return rows, register
 
 
-def _exported_freezes(found: Table, options: Reading) -> list[str]:
+def _exported_freezes(register: Table, options: Reading) -> list[str]:
     """The header of an export's column ``freeze`` in a list, which is empty if there is none.
 
     A genesis can freeze only amounts, so a note says that wider freezes are lost.
     """
-    for index, header in found.unread.items():
+    for index, header in register.unread.items():
         if header != "freeze":
             continue
-        scopes = {record.at(index) for record in found.records}
+        scopes = {record.at(index) for record in register.records}
         if scopes <= {"party", "account", "amount", "unknown", ""}:
             if scopes & {"party", "account"}:
                 options.summary.note("freezes of whole parties and accounts are not carried over")
@@ -131,8 +131,8 @@ def _exported_freezes(found: Table, options: Reading) -> list[str]:
     return []
 
 
-def _warn_of_copies(rows: list[Raw], found: Table, options: Reading) -> None:
-    copies = copied_runs(rows, found, "account")
+def _warn_of_copies(rows: list[Raw], register: Table, options: Reading) -> None:
+    copies = copied_runs(rows, register, "account")
     if pairs := [f"line {line} repeats line {first}" for _, line, first in copies]:
         options.summary.warn(
             f"a run of rows repeats earlier rows, and adds to their balances ({listed(pairs, 3)}); "
@@ -140,10 +140,10 @@ def _warn_of_copies(rows: list[Raw], found: Table, options: Reading) -> None:
         )
 
 
-def check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:
+def check_denominations(rows: list[Raw], register: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` for a face value that is no multiple of its series' denomination."""
     tokens = options.decimals
-    for row, record in zip(rows, found.records, strict=True):
+    for row, record in zip(rows, register.records, strict=True):
         held = parse_amount(row["amount"], tokens)
         series = options.directory.series.get(held.asset)
         if series is None or "metal" in series:
@@ -279,7 +279,7 @@ class _Holders:
             self._directory.declare(node, role=role)
 
 
-def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
+def _second_name(register: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
     """Find a second column of owners, so that one has their BICs and the other their names.
 
     Return a list with its header, and a map from each owner's cell to (BIC, name); both are empty
@@ -287,10 +287,10 @@ def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, t
     one to one, and either have like headers ("Participant BIC", "Participant name") or describe
     institutions.
     """
-    owner_stem = _KIND_OF_NAME.sub("", words(found.headers.get("owner", ""))).strip()
+    owner_stem = _KIND_OF_NAME.sub("", words(register.headers.get("owner", ""))).strip()
     are_firms = options.defaults.get("role", "investor") != "investor"
-    records = [record for record in found.records if "owner" in record.cells]
-    for index, header in found.unread.items() if "owner" in found.headers else ():
+    records = [record for record in register.records if "owner" in record.cells]
+    for index, header in register.unread.items() if "owner" in register.headers else ():
         stem, count = _KIND_OF_NAME.subn("", words(header))
         is_like = stem.strip() == owner_stem or (are_firms and not (owner_stem and stem.strip()))
         if not count or not is_like or options.ignores(header):
@@ -302,7 +302,9 @@ def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, t
         # Two banks may share a name, as long as the owner's column tells them apart.
         is_unique = len(others) == len(owners) or (are_bics[0] and all(name for _, name in pairs))
         if len(pairs) == len(owners) and is_unique and sum(are_bics) == 1:
-            options.summary.note(f'"{found.headers["owner"]}" and "{header}" both name new holders')
+            options.summary.note(
+                f'"{register.headers["owner"]}" and "{header}" both name new holders'
+            )
             return [header], {pair[0]: pair if are_bics[0] else pair[::-1] for pair in pairs}
     return [], {}
 

@@ -70,8 +70,8 @@ class ClockTimes:
     Without the option ``timezone``, all cells must be in one zone, and they are taken as written.
     """
 
-    def __init__(self, found: Table, options: Reading) -> None:
-        self._table: Final = found
+    def __init__(self, table: Table, options: Reading) -> None:
+        self._table: Final = table
         self._options: Final = options
         self._format: Final = options.time_format
         self._market: Final = region_of(options.timezone) if options.timezone else None
@@ -82,16 +82,16 @@ class ClockTimes:
                 remedy=Remedy.STATED,
             )
         year = (options.first_day or USUAL_START).year
-        self._column_zone: Final = header_zone(found, "time", self._market, year)
-        self._deadline_zone: Final = header_zone(found, "deadline", self._market, year)
+        self._column_zone: Final = header_zone(table, "time", self._market, year)
+        self._deadline_zone: Final = header_zone(table, "deadline", self._market, year)
         self._has_bare_times = False
         """Whether any time has no zone in its cell, its row or its header."""
         self._bare_deadlines: Final[dict[tzinfo | None, list[int]]] = {}
         """The lines of the deadlines that state no zone, by the zone in which they were read."""
         self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
-        is_dated = options.dates and not (found.column("date") or found.column("settlement_date"))
-        is_of_dates = found.units.get("time") == DATES_ALONE
+        is_dated = options.dates and not (table.column("date") or table.column("settlement_date"))
+        is_of_dates = table.units.get("time") == DATES_ALONE
         self._days: Final = self._numbered_days("time" if is_of_dates else "date")
         self.has_dates_only: Final = not self._format and all(
             isinstance(cell.value, date)
@@ -99,7 +99,7 @@ class ClockTimes:
             or (is_of_dates and _WORDED_DAY.fullmatch(cell.text))
             or _DAY.fullmatch(str(cell.value))
             or (is_dated and _DOTTED.fullmatch(str(cell.value)))
-            for cell in found.column("time")
+            for cell in table.column("time")
         )
         """Whether the column of times has dates without times."""
         self.had_date = False
@@ -196,7 +196,7 @@ class ClockTimes:
             # If other times were parsed, or this one has hardly any digits, the row is wrong and
             # no option for the whole column would help.
             if self._has_parsed or sum(map(str.isdigit, error.text)) < 3:
-                raise self._at_fault(error) from None
+                raise self._cell_error(error) from None
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         self.had_date = own_day is not None
         zone = zone or self._column_zone
@@ -221,7 +221,7 @@ class ClockTimes:
                 raise NotATime(cell.text, cell) from None
             raise FileError(error.message, cell.line, cell.column) from None
         except NotATime as error:
-            raise self._at_fault(error) from None
+            raise self._cell_error(error) from None
         zone = zone or self._deadline_zone
         if zone is None:
             zone = self._column_zone
@@ -233,7 +233,7 @@ class ClockTimes:
         local_day, clock = self._local(cell, own_day or day, clock, zone)
         return own_day and local_day, clock
 
-    def _at_fault(self, error: NotATime) -> FileError:
+    def _cell_error(self, error: NotATime) -> FileError:
         """The error for one cell that is no time. If unreadable rows are to be skipped, it gets no
         advice on writing a colon, because an error that states its own remedy is never skipped."""
         return error if self._options.unreadable else with_colon(error)

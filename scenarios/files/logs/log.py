@@ -59,10 +59,10 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
 
 
 def _without_zeros(
-    rows: list[dict[str, Any]], found: Table, options: Reading
+    rows: list[dict[str, Any]], table: Table, options: Reading
 ) -> tuple[list[dict[str, Any]], Table]:
     """Leave out the payments that are zero after rounding, which the ledger would refuse."""
-    pairs = list(zip(rows, found.records, strict=True))
+    pairs = list(zip(rows, table.records, strict=True))
     zeros = {
         record.line
         for row, record in pairs
@@ -74,48 +74,48 @@ def _without_zeros(
             f'{text}decimals in defaults = {{ currency = "CODE" }}', remedy=Remedy.STATED
         )
     if not zeros:
-        return rows, found
+        return rows, table
     summary = options.summary
     summary.rows = len(rows) - len(zeros)
     summary.totals = {asset: total for asset, total in summary.totals.items() if total}
     summary.note(f"skipped as zero after rounding: line {listed(sorted(zeros))}")
-    kept = tuple(record for record in found.records if record.line not in zeros)
-    return [row for row, record in pairs if record.line not in zeros], replace(found, records=kept)
+    kept = tuple(record for record in table.records if record.line not in zeros)
+    return [row for row, record in pairs if record.line not in zeros], replace(table, records=kept)
 
 
 class _Reader:
     """Converts the records of one log."""
 
-    def __init__(self, found: Table, options: Reading) -> None:
-        self._weights: Final = Weights(found, options)
-        found, options = without_weights(found, options)
+    def __init__(self, table: Table, options: Reading) -> None:
+        self._weights: Final = Weights(table, options)
+        table, options = without_weights(table, options)
         self._closed = ClosedDays(weekend=options.weekend)
         if options.weekends == "next-business-day":
             self._closed = ClosedDays(options.directory.genesis.holidays(), options.weekend)
-        self._found: Final = found
+        self._table: Final = table
         self._options: Final = options
         self._directory: Final = options.directory
-        self._times: Final = ClockTimes(found, options)
+        self._times: Final = ClockTimes(table, options)
         self._assets: Final[dict[tuple[object, ...], tuple[str, str]]] = {}
         self._earlier: Final[dict[str, list[int]]] = {}
         """For each column of dates, the lines on which its date is before the row is sent."""
         self.deadline_errors: Final[dict[str, FileError]] = {}
         """The first error for each text that is no readable deadline."""
-        self._sides: Final = Sides(found, options)
-        refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
+        self._sides: Final = Sides(table, options)
+        refuse_contradictions(table, options, options.currencies[""], "currency", "asset", "unit")
         # A column of directions that decides nothing counts as unread, so the user is asked about
         # it.
         if (
-            "side" in found.headers
+            "side" in table.headers
             and not self._sides.has_sides
-            and (sides := found.column("side"))
+            and (sides := table.column("side"))
         ):
-            found.unread[sides[0].column - 1] = found.headers["side"]
-        account_for(found, COLUMNS, options)
-        names.refuse_unknown_assets(found, options)
-        check_signs(found, options)
-        self._urgent: Final = urgent_values(found, options)
-        word = unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"})
+            table.unread[sides[0].column - 1] = table.headers["side"]
+        account_for(table, COLUMNS, options)
+        names.refuse_unknown_assets(table, options)
+        check_signs(table, options)
+        self._urgent: Final = urgent_values(table, options)
+        word = unknown_word(table.units.get("price", ""), {*PERCENT, "clean", "dirty"})
         self._price_doubt: Final = f'unknown unit "{word}" of the price' if word else ""
         if not options.metals:  # otherwise the remedy depends on each row's asset
             self._doubt_price_of_securities()
@@ -196,18 +196,18 @@ class _Reader:
 
     def _what(self, record: Record) -> dict[str, Any]:
         """A row's amount, quantity and price."""
-        found, options, cells = self._found, self._options, record.cells
+        table, options, cells = self._table, self._options, record.cells
         series, code = self._asset(record)
         if "quantity" not in cells:
-            if series and "quantity" not in found.headers:
+            if series and "quantity" not in table.headers:
                 text = (
                     f"the row names {series}, but no column has its quantity; if the amount is that"
                 )
                 remedy: dict[str, Any] = {"defaults": {"amount": "0"}}
-                remedy = {} if "price" in found.headers else remedy
-                header = found.headers.get("amount", "Nominal")
+                remedy = {} if "price" in table.headers else remedy
+                header = table.headers.get("amount", "Nominal")
                 raise OptionNeeded(text, record.line, columns={"quantity": header}, **remedy)
-            paid = money(found, record, options, "amount", code)
+            paid = money(table, record, options, "amount", code)
             if not options.rounding:
                 _check_positive(paid, cells["amount"], options)
             return {"amount": paid}
@@ -219,11 +219,11 @@ class _Reader:
             return self._metal(record, series, code)
         self._weights.check_security(record)
         record = for_securities(record)
-        what: dict[str, Any] = {"quantity": money(found, record, options, "quantity", series)}
+        what: dict[str, Any] = {"quantity": money(table, record, options, "quantity", series)}
         _check_positive(what["quantity"], cells["quantity"], options)
         series_currency = options.currencies.get(series, "")
         if "amount" in cells:
-            cash = money(found, record, options, "amount", code, series_currency)
+            cash = money(table, record, options, "amount", code, series_currency)
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
                 self._check_quantity(what, series_currency, record)
@@ -244,7 +244,7 @@ class _Reader:
         if "amount" in record.cells:
             series_currency = options.currencies[series]
             cash = money(
-                self._found, for_cash(record, options), options, "amount", code, series_currency
+                self._table, for_cash(record, options), options, "amount", code, series_currency
             )
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
@@ -281,9 +281,9 @@ class _Reader:
 
     def _price(self, cell: CellEntry, series: str) -> dict[str, Decimal]:
         """A row's clean or dirty price, converted to a price per 100 of face value."""
-        found, options = self._found, self._options
+        table, options = self._table, self._options
         self._doubt_price_of_securities()
-        unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
+        unit, header = table.units.get("price", ""), words(table.headers.get("price", ""))
         counted = options.units.get("quantity", "")
         factor = factor_of(unit, counted) or factor_of(header, counted)
         kinds = [kind for kind in ("clean", "dirty") if kind in f"{unit} {header}"]
@@ -293,7 +293,7 @@ class _Reader:
             text = f"{PRICES}; if it is clean, and per 100"
             units = self._weights.for_securities("price", "clean per 100")
             raise OptionNeeded(text, cell.line, cell.column, units=units)
-        price, beside = found.figure(cell)
+        price, beside = table.figure(cell)
         if not PERCENT.issuperset(words(beside).split()):
             cause = f'the unit "{beside}" beside a price is not understood'
             question = "remove it and state units.price or, to leave the row out"
@@ -311,7 +311,7 @@ class _Reader:
 
     def summarise(self, rows: list[dict[str, Any]]) -> None:
         """Add the notes and warnings about the whole log to the file's summary."""
-        summary, headers = self._options.summary, self._found.headers
+        summary, headers = self._options.summary, self._table.headers
         if self._times.has_dates_only:
             summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
         for key, lines in self._earlier.items():

@@ -15,7 +15,7 @@ from scenarios.files import names, table
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.header import Column, Header, find
 from scenarios.files.logs.clock_times import DATES_ALONE
-from scenarios.files.logs.statements import WAYS, by_way
+from scenarios.files.logs.statements import WAYS, split_by_direction
 from scenarios.files.logs.zones import HEADER_ZONES
 from scenarios.files.options import Reading
 from scenarios.files.quantities.amounts import UNIT_COLUMN
@@ -190,7 +190,7 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
         once = replace(
             once, units={key: unit for key, unit in once.units.items() if key != "amount"}
         )
-    found = by_way(table.read(header, columns, once, size=SIZE), options)
+    found = split_by_direction(table.read(header, columns, once, size=SIZE), options)
     headers = found.headers
     for side, trader in pairs:
         if side not in headers and words(headers.get(trader, "")) in SIDES[side]:

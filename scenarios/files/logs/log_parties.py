@@ -94,11 +94,11 @@ def _question_namesakes(named: list[str], options: Reading) -> None:
 class Sides:
     """Reads the two parties of each record of one log."""
 
-    def __init__(self, found: Table, options: Reading) -> None:
-        self._found: Final = found
+    def __init__(self, table: Table, options: Reading) -> None:
+        self._table: Final = table
         self._options: Final = options
         self.has_sides: Final = self._check_sides()
-        has_buys = any(cell.value in ("B", "b") for cell in found.column("side"))
+        has_buys = any(cell.value in ("B", "b") for cell in table.column("side"))
         # "S" means "sent" or the German "Soll" (debit), unless a "B" for "buy" shows that it is
         # "sell".
         self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})
@@ -107,7 +107,7 @@ class Sides:
 
     def _check_sides(self) -> bool:
         """Whether the ``side`` column says which of a row's two parties pays or delivers."""
-        headers, mapped = self._found.headers, self._options.columns
+        headers, mapped = self._table.headers, self._options.columns
         is_own = words(headers.get("from", "")) in OWN
         if {"side", *WAYS} & {*mapped, *self._options.defaults} or (is_own and "side" in headers):
             return True
@@ -118,7 +118,7 @@ class Sides:
 
     def parties(self, record: Record, *, has_securities: bool, is_trade: bool) -> tuple[str, str]:
         """A row's (paying or selling party, receiving or buying party)."""
-        cells, headers = record.cells, self._found.headers
+        cells, headers = record.cells, self._table.headers
         one = "seller" if "seller" in cells and (has_securities or "from" not in cells) else "from"
         other = "buyer" if "buyer" in cells and (has_securities or "to" not in cells) else "to"
         for key, usual in ((one, "seller"), (other, "buyer")):
@@ -159,13 +159,13 @@ class Sides:
             text = "a sign can't give the direction of securities; only a side or a seller can"
             raise signs_needed(text, record.cells["quantity"])
         if not self.has_sides:
-            return not is_signed or is_debit(self._found, record, options)
+            return not is_signed or is_debit(self._table, record, options)
         cell = record.required("side")
         known = _OF_TRADES if is_trade else _GIVES if has_securities else self._of_payments
         gives = known.get(self._side(cell, known))
         if gives is None:
             raise self._sides_needed(cell, known, has_securities=has_securities)
-        if is_signed and gives != is_debit(self._found, record, options):
+        if is_signed and gives != is_debit(self._table, record, options):
             text = f"the side {quoted(str(cell.value))} contradicts the amount "
             text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
             text += "correct the row or the option, or ignore the column of sides"
@@ -181,13 +181,13 @@ class Sides:
         self, cell: CellEntry, known: dict[str, bool], *, has_securities: bool
     ) -> OptionNeeded:
         """The question about the unknown sides of all rows with securities, or of all others."""
-        rows = (record.cells for record in self._found.records if "side" in record.cells)
+        rows = (record.cells for record in self._table.records if "side" in record.cells)
         cells = [row["side"] for row in rows if ("quantity" in row) == has_securities]
         labels = {str(entry.value): entry for entry in cells}
         unknown = [
             label for label, entry in labels.items() if self._side(entry, known) not in known
         ]
-        party = quoted(self._found.headers.get("from", "from"))
+        party = quoted(self._table.headers.get("from", "from"))
         text = f'unknown sides; answer "debit" where {party} pays, and "credit" where it is paid'
         if has_securities:
             text = f'unknown sides of trades; answer "sell" where {party} delivers the securities, '
@@ -197,7 +197,7 @@ class Sides:
         )
         question.details = [
             commonest(
-                self._found.headers.get("side", "side"), (str(entry.value) for entry in cells)
+                self._table.headers.get("side", "side"), (str(entry.value) for entry in cells)
             )
         ]
         question.examples = [{"names": dict.fromkeys(unknown, "deliver")}]
@@ -205,7 +205,7 @@ class Sides:
 
     def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
         """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
-        mapped, headers = self._options.columns, self._found.headers
+        mapped, headers = self._options.columns, self._table.headers
         return {
             key: mapped.get(source, headers.get(source, source)) for key, source in sides.items()
         }

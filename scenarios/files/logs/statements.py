@@ -22,21 +22,21 @@ WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
 """For each column of amounts, the side of ``from`` (in a payment, in a trade)."""
 
 
-def by_way(found: Table, options: Reading) -> Table:
+def split_by_direction(table: Table, options: Reading) -> Table:
     """Turn each amount in the columns ``paid`` and ``received`` into a record with a side."""
-    keys = [key for key in WAYS if key in found.headers]
+    keys = [key for key in WAYS if key in table.headers]
     if not keys:
-        return found
-    stated_units = (found.units.get(key, "") for key in keys)
+        return table
+    stated_units = (table.units.get(key, "") for key in keys)
     units = {unit_of(text) if is_unit(text) else None for text in stated_units}
     if len(units) > 1 and "amount" not in options.units:
         raise OptionNeeded("the columns of amounts differ in their units", units={"amount": OPEN})
     if options.negative:
         for key in keys:
-            _refuse_reversal(found, key)
+            _refuse_reversal(table, key)
     records = []
-    for record in found.records:
-        ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
+    for record in table.records:
+        ways = [key for key in keys if key in record.cells and _sign(table, record.cells[key]) != 0]
         is_trade = "quantity" in record.cells
         if is_trade and len(ways) > 1:
             raise FileError("the trade has both an amount paid and one received", record.line)
@@ -45,47 +45,47 @@ def by_way(found: Table, options: Reading) -> Table:
             own = {"amount": cell, "side": CellEntry(WAYS[key][is_trade], cell.line, cell.column)}
             records.append(replace(record, cells=record.cells | own))
         records += [] if ways else [record]
-    unit = options.units.get("amount") or found.units.get(keys[0])
+    unit = options.units.get("amount") or table.units.get(keys[0])
     return replace(
-        found,
+        table,
         records=tuple(records),
-        headers=found.headers | {"amount": found.headers[keys[0]]},
-        units=found.units | ({"amount": unit} if unit else {}),
+        headers=table.headers | {"amount": table.headers[keys[0]]},
+        units=table.units | ({"amount": unit} if unit else {}),
     )
 
 
-def _refuse_reversal(found: Table, key: str) -> None:
+def _refuse_reversal(table: Table, key: str) -> None:
     """Raises ``FileError`` if a column of amounts paid or received has both signs."""
-    by_sign = {_sign(found, cell): cell for cell in reversed(found.column(key))}
+    by_sign = {_sign(table, cell): cell for cell in reversed(table.column(key))}
     if 1 in by_sign and (cell := by_sign.get(-1)):
-        text = f'"{found.headers[key]}" has both positive and negative amounts; '
+        text = f'"{table.headers[key]}" has both positive and negative amounts; '
         text += "move each reversal to the other column, or give all one sign"
         raise FileError(text, cell.line, cell.column, Remedy.STATED)
 
 
-def _sign(found: Table, cell: CellEntry) -> int | None:
+def _sign(table: Table, cell: CellEntry) -> int | None:
     """The sign of a cell's number as -1, 0 or 1; None if it has no number."""
-    number = 0 if cell.value in NIL else next(readable_numbers(found, [cell]), None)
+    number = 0 if cell.value in NIL else next(readable_numbers(table, [cell]), None)
     return None if number is None else (number > 0) - (number < 0)
 
 
-def is_debit(found: Table, record: Record, options: Reading) -> bool:
+def is_debit(table: Table, record: Record, options: Reading) -> bool:
     """Whether the sign of a record's amount says that ``from`` pays."""
     cell = record.required("amount")
-    if cell.format and options.negative == "credit" and found.figure(cell)[0] != cell.value:
+    if cell.format and options.negative == "credit" and table.figure(cell)[0] != cell.value:
         text = f"the number format reverses the sign of {cell.value}; if from pays the amounts "
         text += 'that are shown as negative or with "Dr"'
         raise OptionNeeded(text, cell.line, cell.column, negative="debit")
-    return (_sign(found, cell) == -1) == (options.negative == "debit")
+    return (_sign(table, cell) == -1) == (options.negative == "debit")
 
 
-def check_signs(found: Table, options: Reading) -> None:
+def check_signs(table: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` if nothing says what negative amounts mean, or if their signs would
     reverse parties that already stand in the direction of the money."""
     if options.negative is None:
-        cells = found.column("amount") + found.column("quantity")
+        cells = table.column("amount") + table.column("quantity")
         marked = (cell for cell in cells if cell.format or str(cell.value).strip("0123456789.,"))
-        first = next((cell for cell in marked if _sign(found, cell) == -1), None)
+        first = next((cell for cell in marked if _sign(table, cell) == -1), None)
         if first and options.unreadable and not options.is_strict:
             options.summary.warn(f"rows with negative amounts are skipped; to read them, {SIGNS}")
         elif first:
@@ -93,7 +93,7 @@ def check_signs(found: Table, options: Reading) -> None:
                 f"{first.value} is shown as negative; say what the sign means", first
             )
     elif options.negative != IGNORE:
-        rows = [record for record in found.records if "amount" in record.cells]
+        rows = [record for record in table.records if "amount" in record.cells]
         # For each row, the party that would be the statement's own account. If one party fills this
         # part from both columns, the columns already give the direction.
         owners = {
@@ -101,7 +101,7 @@ def check_signs(found: Table, options: Reading) -> None:
             for record in rows
             if (
                 cell := record.cells.get(
-                    key := "from" if is_debit(found, record, options) else "to"
+                    key := "from" if is_debit(table, record, options) else "to"
                 )
             )
             and cell.line

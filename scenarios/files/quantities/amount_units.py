@@ -57,7 +57,7 @@ _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
 
 
 def asset_and_scale(
-    found: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
+    table: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
 ) -> tuple[str, int | None]:
     """Determine the asset and the scale (None if unstated) of the amount in a record's field
     ``key``.
@@ -67,16 +67,16 @@ def asset_and_scale(
     """
     cell, currencies = record.cells[key], options.currencies
     is_bare = not (beside or cell.format or "unit" in record.cells)
-    if is_bare and (settled := found.settled.get((key, asset, default))):
+    if is_bare and (settled := table.settled.get((key, asset, default))):
         return settled
-    places = [_cell_unit(found, cell, key, beside, options), _row_unit(found, record)]
-    places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
+    places = [_cell_unit(table, cell, key, beside, options), _row_unit(table, record)]
+    places += _column_units(table, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
         places[0] = _credit_or_crore(cell, key, places, options)
     row_currency = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
     usual = default or currencies[""]
     named = next((place.currency for place in places if place.currency), ())
-    if not row_currency and (foreign := foreign_currency(found, key, beside, places, options)):
+    if not row_currency and (foreign := foreign_currency(table, key, beside, places, options)):
         named = (foreign,)
     # A later place may narrow a shared sign down, as "CAD" in the header does a cell's "$".
     named = next(
@@ -92,50 +92,50 @@ def asset_and_scale(
     # The word "units" in the option turns off the currencies of titles and number formats.
     is_declined = "units" in options.units.get(key, "").split()
     if not named and not is_declined:
-        named = title_currency(found, key, row_currency, usual, asks=key not in options.units)
+        named = title_currency(table, key, row_currency, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
-    scale = title_scale(found, key, options) if scale is None else scale
+    scale = title_scale(table, key, options) if scale is None else scale
     # The text that gave this row a scale of its own, if any.
     mark = "" if places[1].scale is None else record.cells["unit"].text
     mark = mark if places[0].scale is None else beside
     if cell.format and not is_declined:
-        shown = _format_unit(found, cell, key, (row_currency,) if row_currency else named, options)
+        shown = _format_unit(table, cell, key, (row_currency,) if row_currency else named, options)
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
     if not any(place.currency for place in places):
         named = header_currency(
-            found, key, (row_currency,) if row_currency else named, asset, options
+            table, key, (row_currency,) if row_currency else named, asset, options
         )
     meant = asset or usual
     if named and not asset:
         meant = currency_of_amount(named, beside, key, default, options)
     if not any(place.currency for place in places):
-        doubt_last_letter(found, key, row_currency or meant, options)
+        doubt_last_letter(table, key, row_currency or meant, options)
     if scale:
-        scale = _overruled_scale(found, key, mark, row_currency or meant, places, options) or scale
+        scale = _overruled_scale(table, key, mark, row_currency or meant, places, options) or scale
     _note(options, key, scale, mark, "" if named or row_currency else meant)
     if is_bare:
-        found.settled[key, asset, default] = meant, scale
+        table.settled[key, asset, default] = meant, scale
     return meant, scale
 
 
-def _cell_unit(found: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
+def _cell_unit(table: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
     """The unit written ``beside`` a number.
 
     An unknown word, such as "Tk.", may stand for a minus in some rows. The option ``units`` can
     therefore say what it means only if every cell has it.
     """
-    is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
-    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, found.codes)  # K, the kyat
+    is_stated = bool(beside) and _is_fully_stated(key, options) and len(table.marks(key)) == 1
+    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, table.codes)  # K, the kyat
     if is_stated and (is_sign_or_scale or not is_unit(beside)):
         return _NO_UNIT
     if is_sign_or_scale:
         doubt_scale_or_sign(beside, "after an amount", key, options)
     try:
-        return unit_of(with_codes(beside, found.codes), found.codes)
+        return unit_of(with_codes(beside, table.codes), table.codes)
     except ValueError as error:
-        if len(found.marks(key)) > 1:
+        if len(table.marks(key)) > 1:
             raise FileError(str(error), cell.line, cell.column) from None
         text = f"{error}; if it is neither a sign nor a scale, and the amounts are in this currency"
         remedy = {key: f"{options.currencies['']} ones"}
@@ -182,13 +182,13 @@ def _credit_or_crore(
 
 
 def _overruled_scale(
-    found: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
+    table: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
 ) -> int | None:
     """Question an abbreviation in a row's ``mark``, the header or a title if it means another scale
     in the currency's country. Return the scale in ``units`` if that settles the question."""
-    source = mark or found.headers.get(key, "")
+    source = mark or table.headers.get(key, "")
     if all(place.scale is None for place in places):
-        source = " ".join(row.text for row in found.remarks)
+        source = " ".join(row.text for row in table.remarks)
     local = local_meaning(source, currency)
     if local is None:
         return None
@@ -203,23 +203,23 @@ def _overruled_scale(
         # Files in English do use the other abbreviations, so those only get a warning.
         report = options.doubt_unit if local == CHILEAN_THOUSANDS else options.warn
         question = "name the scale; for the local one"
-        report(cause, question, found.records[0].line, units={key: f"{currency} {word}"})
+        report(cause, question, table.records[0].line, units={key: f"{currency} {word}"})
     return None
 
 
 def _format_unit(
-    found: Table, cell: CellEntry, key: str, stated: tuple[str, ...], options: Reading
+    table: Table, cell: CellEntry, key: str, stated: tuple[str, ...], options: Reading
 ) -> MoneyUnit:
     """The unit in a cell's number format, unless it contradicts the ``stated`` currencies."""
     if not isinstance(cell.value, Decimal):
         return _NO_UNIT
-    codes = found.formats[cell.column]
+    codes = table.formats[cell.column]
     try:
         shown = format_unit(
             cell.format,
             cell.value,
             has_credits=has_debits(codes),
-            currencies=found.codes.intersection(stated or found.codes),
+            currencies=table.codes.intersection(stated or table.codes),
         )
     except ValueError as error:
         cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
@@ -229,7 +229,7 @@ def _format_unit(
             return _NO_UNIT
         question = "if it is neither a sign nor a scale, and the amounts are in this currency"
         remedy = {key: f"{stated[0] if stated else options.currencies['']} units"}
-        if is_by_row := "currency" in found.headers:
+        if is_by_row := "currency" in table.headers:
             question, remedy = "if it is neither a sign nor a scale", {key: "units"}
         marks_rows = not are_alike(codes) and (options.negative or not is_by_row)
         if not stated or marks_rows or stray_symbol(text):
@@ -265,30 +265,30 @@ def _parsed(text: str, codes: Codes) -> MoneyUnit:
         raise FileError(str(error)) from None
 
 
-def _row_unit(found: Table, record: Record) -> MoneyUnit:
+def _row_unit(table: Table, record: Record) -> MoneyUnit:
     cell = record.cells.get("unit")
     try:
         return (
-            unit_of(with_codes(cell.text[:MAX_TEXT], found.codes), found.codes)
+            unit_of(with_codes(cell.text[:MAX_TEXT], table.codes), table.codes)
             if cell
             else _NO_UNIT
         )
     except ValueError as error:
         assert cell is not None
         text = f"{error}; if this column isn't the unit of the amounts"
-        ignore = [found.headers.get("unit", "unit")]
+        ignore = [table.headers.get("unit", "unit")]
         raise OptionNeeded(text, cell.line, cell.column, ignore=ignore) from None
 
 
-def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
+def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
     """The units stated for a column: first by the options, then by its header."""
-    header, unit = found.headers.get(key, ""), found.units.get(key, "")
-    in_header, is_clear = _header_unit(with_codes(header, found.codes), found.codes)
+    header, unit = table.headers.get(key, ""), table.units.get(key, "")
+    in_header, is_clear = _header_unit(with_codes(header, table.codes), table.codes)
     is_credit = "cr" in words(header).split() and not in_header.currency  # or crores
     if not is_clear and not in_header.currency:  # a shared sign leaves only the currency open
-        sign, users = local_sign(header, found.codes)
-        if in_header.scale is None or found.codes.issuperset(users):
-            _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
+        sign, users = local_sign(header, table.codes)
+        if in_header.scale is None or table.codes.issuperset(users):
+            _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), table.codes)
     if key not in options.units:
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
@@ -296,17 +296,17 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
             text += '"billion", or "ones" if there is none'
-            scale = header_scale(header, found.codes)
+            scale = header_scale(header, table.codes)
             question = OptionNeeded(text, units={key: scale})
             if scale == OPEN:  # trials need some scale to find the further questions
                 question.examples = [{"units": {key: "ones"}}]
             raise question
-        return [_parsed(unit, found.codes)]
+        return [_parsed(unit, table.codes)]
     named = [word for word in options.units[key].split() if word not in options.decimals]
     factors = [
         word for word in named if re.fullmatch("[1-9][0-9]{0,12}", word)
     ]  # one bond's face value
-    stated = _parsed(" ".join(word for word in named if word not in factors), found.codes)
+    stated = _parsed(" ".join(word for word in named if word not in factors), table.codes)
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, in_header.scale) and stated.scale != in_header.scale
@@ -314,8 +314,8 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         stated.currency and in_header.currency and not {*stated.currency} & {*in_header.currency}
     )
     # The option may overrule a header with a local sign, as it may a cell with one.
-    _, is_binding = _header_unit(header, found.codes)
-    is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, found.codes)
+    _, is_binding = _header_unit(header, table.codes)
+    is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, table.codes)
     if is_binding and ((other_scale and not is_scale_open) or other_currency):
         raise FileError(
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',

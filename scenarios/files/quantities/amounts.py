@@ -56,7 +56,7 @@ ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "dow
 
 
 def money(
-    found: Table, record: Record, options: Reading, key: str, asset: str = "", default: str = ""
+    table: Table, record: Record, options: Reading, key: str, asset: str = "", default: str = ""
 ) -> str:
     """Read a cell as a scenario amount, and add it to the file's totals. Raises ``FileError``.
 
@@ -66,9 +66,9 @@ def money(
     text = None if asset else in_notation(cell, options)
     # Scenario notation with exactly two decimals, the usual case, has only one reading.
     if text is not None and str(cell.value).partition(" ")[0][-3:-2] != ".":
-        text = text if _keeps_notation(found, cell, options) else None
+        text = text if _keeps_notation(table, cell, options) else None
     if text is None:
-        text = _converted(found, record, options, key, asset, default)
+        text = _converted(table, record, options, key, asset, default)
     elif options.earlier.loaded:
         options.earlier.add_text(str(cell.value))
     amount, summary = parse_amount(text, options.decimals), options.summary
@@ -80,13 +80,13 @@ def money(
     return text
 
 
-def _keeps_notation(found: Table, cell: CellEntry, options: Reading) -> bool:
+def _keeps_notation(table: Table, cell: CellEntry, options: Reading) -> bool:
     """Whether a cell that looks like scenario notation is to be read as such. If that reading may
     surprise the user, the summary's ``amount_doubt`` says so."""
     number, *_, asset = cell.text.split()
     is_series = asset in options.series_places
     if decimal_mark(number) == "?" and cell.column and not is_series:
-        if mark := found.numbers(cell.column).mark:
+        if mark := table.numbers(cell.column).mark:
             return mark == "."  # beside "1.500.000 EUR", the point of "500.000 EUR" is no decimal
     elif not is_series:
         return True
@@ -136,18 +136,18 @@ def in_notation(cell: CellEntry, options: Reading) -> str | None:
     return show_amount(amount, options.decimals)
 
 
-def states_unit(found: Table, key: str) -> bool:
+def states_unit(table: Table, key: str) -> bool:
     """Whether a header, title, option or cell gives a column's scale or currency."""
-    in_titles = titles(found.remarks, found.codes)
+    in_titles = titles(table.remarks, table.codes)
     in_cells = any(
         re.search(r"[^\d\s.,'eE+-]", str(cell.value))
         or format_text(cell.format, Decimal(1))
         or DIVISION.search(cell.format)
-        for cell in found.column(key)
+        for cell in table.column(key)
     )
     return bool(
-        key in found.units
-        or "unit" in found.headers
+        key in table.units
+        or "unit" in table.headers
         or in_titles.scales
         or in_titles.currencies
         or in_cells
@@ -155,13 +155,13 @@ def states_unit(found: Table, key: str) -> bool:
 
 
 def _converted(
-    found: Table, record: Record, options: Reading, key: str, asset: str, default: str
+    table: Table, record: Record, options: Reading, key: str, asset: str, default: str
 ) -> str:
     """Apply the scale, sign and rounding to a cell's number; return it in scenario notation."""
     cell, currencies, tokens = record.cells[key], options.currencies, options.decimals
     if asset not in currencies and asset.upper() in CURRENCIES:
         asset = asset.upper()
-    number, beside = (Decimal(0), "") if cell.value in NIL else found.figure(cell)
+    number, beside = (Decimal(0), "") if cell.value in NIL else table.figure(cell)
     number = abs(number) if options.negative else number
     if beside in tokens:  # "1.625 USDC" that is too fine, or beside a column of assets
         if asset and currencies.get(asset) != beside:
@@ -175,14 +175,14 @@ def _converted(
     asset = asset or next(
         (word for word in options.units.get(key, "").split() if word in tokens), ""
     )
-    asset, scale = asset_and_scale(found, record, options, key, beside, asset, default)
+    asset, scale = asset_and_scale(table, record, options, key, beside, asset, default)
     # With `genesis.rules_version = 1`, every asset has two decimals, like PKR.
     currency = "PKR" if options.first_rules else currencies.get(asset)
     decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
     if not options.first_rules:
         decimals = options.series_places.get(asset, decimals)
     if scale in (None, 1) and decimals < 3:
-        _doubt_point(found, cell, options)
+        _doubt_point(table, cell, options)
     if scale == MINOR:
         number = number.scaleb(-decimals)
     number *= scale or 1
@@ -212,20 +212,20 @@ def _converted(
         raise FileError(message, cell.line, cell.column) from None
 
 
-def _doubt_point(found: Table, cell: CellEntry, options: Reading) -> None:
+def _doubt_point(table: Table, cell: CellEntry, options: Reading) -> None:
     """Question the point of "500.000" in a currency that doesn't have three decimals."""
     if isinstance(cell.value, str) and cell.column and not options.implied_decimals:
-        numbers = found.numbers(cell.column)
+        numbers = table.numbers(cell.column)
         if numbers.ambiguous and not numbers.mark:
             cause = f'the point in "{numbers.ambiguous}" may mark thousands'
             options.doubt_unit(cause, 'for decimals write "."; if so', cell.line, decimal=",")
 
 
-def readable_numbers(found: Table, cells: Iterable[CellEntry]) -> Iterator[Decimal]:
+def readable_numbers(table: Table, cells: Iterable[CellEntry]) -> Iterator[Decimal]:
     """The numbers in ``cells``. Other cells are reported when their rows are converted."""
     for cell in cells:
         with suppress(FileError):
-            yield found.figure(cell)[0]
+            yield table.figure(cell)[0]
 
 
 def _refuse_undivided(cell: CellEntry) -> None:

@@ -69,15 +69,15 @@ def currency_of_amount(
 
 
 def header_currency(
-    found: Table, key: str, stated: tuple[str, ...], asset: str, options: Reading
+    table: Table, key: str, stated: tuple[str, ...], asset: str, options: Reading
 ) -> tuple[str, ...]:
     """The currencies that fit a local sign in a column's header, among any that are ``stated``
     elsewhere. Raises ``OptionNeeded`` if none does."""
-    header = found.headers.get(key, "")
-    sign, users = local_sign(header, found.codes)
-    if asset in stated and len(found.codes.intersection(users)) < 2:
+    header = table.headers.get(key, "")
+    sign, users = local_sign(header, table.codes)
+    if asset in stated and len(table.codes.intersection(users)) < 2:
         return stated  # the row's own currency outweighs a word that may be no sign at all
-    fitting = tuple(code for code in users if code in (stated or found.codes))
+    fitting = tuple(code for code in users if code in (stated or table.codes))
     if users and not fitting:
         cause = f"{quoted(sign)} in {quoted(header)} is a sign of {' or '.join(users)}, "
         cause += f"but not of {(stated or (options.currencies[''],))[0]}"
@@ -88,11 +88,11 @@ def header_currency(
 
 
 def foreign_currency(
-    found: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
+    table: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
 ) -> str:
     """The usual currency of a cell's sign, if the sign may set its row apart from bare amounts in
     the column's stated currency, as "$ 5" may among pesos. Otherwise empty."""
-    if len(places[0].currency) < 2 or "" not in found.marks(key) or not is_unit(beside):
+    if len(places[0].currency) < 2 or "" not in table.marks(key) or not is_unit(beside):
         return ""
     usual = unit_of(beside).currency
     stated = next((place.currency for place in places[1:] if place.currency), ())
@@ -104,15 +104,15 @@ def foreign_currency(
     return code
 
 
-def doubt_last_letter(found: Table, key: str, assumed: str, options: Reading) -> None:
+def doubt_last_letter(table: Table, key: str, assumed: str, options: Reading) -> None:
     """Warn if a header ends in a sign of one letter that was not read as its currency, as in
     "Monto Q" or "Amount (K)". Such a letter has too many meanings to decide the currency."""
-    header = found.headers.get(key, "")
+    header = table.headers.get(key, "")
     ending = _LAST_LETTER.search(header)
     if ending is None:
         return
     sign = ending[1]
-    users = sorted(code for code in found.codes if sign in signs_of(code))
+    users = sorted(code for code in table.codes if sign in signs_of(code))
     if not users:
         return
     stated = options.units.get(key, "")

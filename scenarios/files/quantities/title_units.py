@@ -30,9 +30,9 @@ from scenarios.support.short_lists import listed
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
 
-def title_scale(found: Table, key: str, options: Reading) -> int | None:
+def title_scale(table: Table, key: str, options: Reading) -> int | None:
     """The scale that a table's titles state for the column ``key``; None if they state none."""
-    in_titles = titles(found.remarks, found.codes)
+    in_titles = titles(table.remarks, table.codes)
     rows = list(in_titles.scales.values())
     if len(rows) > 1:
         text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
@@ -41,7 +41,7 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
     if row := in_titles.unclear or in_titles.multiple:
         cause = f'"{row.text[:80]}" may give the unit'
         question = 'name the scale with any factor in digits ("ones" for no scale)'
-        remedy = {key: suggested_scale(row.text, _local_scale(row.text, found.codes))}
+        remedy = {key: suggested_scale(row.text, _local_scale(row.text, table.codes))}
         if in_titles.unclear:
             raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
         cause += ", but the word or number before its scale is not applied"
@@ -49,17 +49,17 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
     if (row := in_titles.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
     elif not rows and key in options.units:  # the option names only a currency
-        scaled = [remark for remark in found.remarks if names_scale(remark.text, found.codes)]
+        scaled = [remark for remark in table.remarks if names_scale(remark.text, table.codes)]
         doubt_titles(scaled, key, options.warn)
     elif not rows:
         doubt_titles(
-            [remark for remark in found.remarks if not is_unit(remark.text)], key, options.warn
+            [remark for remark in table.remarks if not is_unit(remark.text)], key, options.warn
         )
     if rows and not in_titles.currencies:
         for word in re.findall(r"\w+", rows[0].text):
-            if SCALES.get(word.lower()) in in_titles.scales and is_sign(word, found.codes):
+            if SCALES.get(word.lower()) in in_titles.scales and is_sign(word, table.codes):
                 doubt_scale_or_sign(word, f'in "{rows[0].text[:80]}"', key, options)
-    header, other = (found.headers.get(field, "") for field in (key, _OTHER_COLUMN.get(key, "")))
+    header, other = (table.headers.get(field, "") for field in (key, _OTHER_COLUMN.get(key, "")))
     # A title such as "Face value in millions" may be meant for the other column alone.
     if rows and other and _names_only(rows[0].text, other, header):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{header}"'
@@ -93,14 +93,14 @@ def _names_only(title: str, header: str, other_header: str) -> bool:
     return bool(said & (named - other - MONEY))
 
 
-def title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
+def title_currency(table: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
     """The currencies that a table's titles may mean for the column ``key``; empty if they name
     none.
 
     ``own`` is the currency of the row's asset, if any, and ``usual`` the default. With ``asks``, a
     title that contradicts them raises ``OptionNeeded``.
     """
-    in_titles = titles(found.remarks, found.codes)
+    in_titles = titles(table.remarks, table.codes)
     if not asks:
         return (
             next(iter(in_titles.currencies)) if len(in_titles.currencies) == 1 and not own else ()

@@ -69,21 +69,21 @@ def _split_option(text: str, options: Reading) -> tuple[str, str]:
     return split_option(text, lambda part: as_ounces(part)[0])
 
 
-def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
+def without_weights(table: Table, options: Reading) -> tuple[Table, Reading]:
     """A log's table and options with only the units that apply to cash and securities."""
     if not options.metals:
-        return found, options
+        return table, options
     given = dict(options.units)
-    units = dict(found.units)
+    units = dict(table.units)
     for key in _MIXED:
         if rest := _split_option(given.pop(key, ""), options)[0]:
             given[key] = rest
             units[key] = words(rest)
-        elif key in options.units and not weight_unit(found.own_units.get(key, "")).ounces:
-            units[key] = found.own_units.get(key, "")
+        elif key in options.units and not weight_unit(table.own_units.get(key, "")).ounces:
+            units[key] = table.own_units.get(key, "")
         elif key in options.units or weight_words(options) & set(units.get(key, "").split()):
             del units[key]
-    return replace(found, units=units), replace(options, units=given)
+    return replace(table, units=units), replace(options, units=given)
 
 
 def for_securities(record: Record) -> Record:
@@ -107,14 +107,14 @@ def _without_unit(record: Record) -> Record:
 class Weights:
     """Converts the rows of one table that deliver metal. Its methods raise ``FileError``."""
 
-    def __init__(self, found: Table, options: Reading, key: str = "quantity") -> None:
+    def __init__(self, table: Table, options: Reading, key: str = "quantity") -> None:
         """``key`` is the field whose column has the weights."""
         self._key: Final = key
-        self._found: Final = found
+        self._table: Final = table
         self._options: Final = options
         self.has_read_prices = False
         self._series = ""
-        self._own = ""
+        self._series_unit = ""
         """The unit that the current row's series states; empty if it counts ounces."""
 
     def quantity(self, record: Record, series: str) -> tuple[str, Fraction]:
@@ -122,7 +122,7 @@ class Weights:
         if weighed := self.weighed(record, series):
             return weighed
         self._doubt_ounces(record.cells[self._key])
-        text = money(self._found, record, self._options, self._key, series)
+        text = money(self._table, record, self._options, self._key, series)
         return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
 
     def weighed(self, record: Record, series: str) -> tuple[str, Fraction] | None:
@@ -130,8 +130,11 @@ class Weights:
         cell = record.cells[self._key]
         options = self._options
         counted = raw_commodity_unit(options.directory.series[series])
-        self._series, self._own = series, "" if counted in (OUNCES, PLAIN_UNITS) else counted
-        number, beside = self._found.figure(cell)
+        self._series, self._series_unit = (
+            series,
+            "" if counted in (OUNCES, PLAIN_UNITS) else counted,
+        )
+        number, beside = self._table.figure(cell)
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         if unit is None:
             return None
@@ -146,22 +149,22 @@ class Weights:
             options.summary.note(f"weights are in {_shown(unit)}; {basis}")
         minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
         options.summary.currencies[series] = counted
-        return self._counted(Amount(minor, series)), ounces
+        return self._add_to_totals(Amount(minor, series)), ounces
 
     def cost(self, record: Record, ounces: Fraction, series: str, code: str) -> str:
         """The cash for ``ounces`` at a row's price; ``code`` is the row's currency, if any. Call it
         after ``quantity``."""
         cell = record.cells["price"]
         options = self._options
-        price, beside = self._found.figure(_with_per(cell))
+        price, beside = self._table.figure(_with_per(cell))
         in_cell = self._parsed(beside or _format_text(cell))
         if not in_cell.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
         unit = next((place for place in (in_cell, given, header) if place.ounces), None)
-        if unit is None and self._found.units.get("price", "").endswith("per unit"):
-            unit = self._row_unit(record, self._found.figure(record.cells[self._key])[1])
-        if unit is None and self._own and given.is_clear and header.is_clear:
+        if unit is None and self._table.units.get("price", "").endswith("per unit"):
+            unit = self._row_unit(record, self._table.figure(record.cells[self._key])[1])
+        if unit is None and self._series_unit and given.is_clear and header.is_clear:
             if self._may_convert(record):
                 raise self._question("price", f"the price of {series} needs a unit", cell)
             unit = weight_unit("oz")
@@ -181,17 +184,21 @@ class Weights:
             text = "expected a price at which the trade costs from 1 to 10^17 minor units"
             raise FileError(text, cell.line, cell.column)
         self.has_read_prices = True
-        basis = _shown(replace(unit, scale=None)) if not self._own else self._shown_own(unit)
+        basis = (
+            _shown(replace(unit, scale=None))
+            if not self._series_unit
+            else self._shown_in_series_unit(unit)
+        )
         options.summary.note(f"prices of {series} are per {basis}, and paid in {currency}")
-        return self._counted(Amount(minor, currency))
+        return self._add_to_totals(Amount(minor, currency))
 
     def likely_series(self, record: Record) -> str:
         """The series to suggest for a row that names none: a commodity that the units of its
         quantity and price fit, or else a security."""
         options = self._options
-        texts = [self._found.own_units.get(self._key, "")]
+        texts = [self._table.own_units.get(self._key, "")]
         for key in (self._key, "price", "unit"):
-            texts += (self._found.headers.get(key, ""), options.units.get(key, ""))
+            texts += (self._table.headers.get(key, ""), options.units.get(key, ""))
             if key in record.cells:
                 texts.append(record.cells[key].text)
         _, named = as_ounces(" ".join(texts))
@@ -223,12 +230,12 @@ class Weights:
     def doubt_price(self, cause: str) -> None:
         """Question the column's unit of the current row's price, unless an option states it."""
         if not self._stated("price")[1]:
-            question = f"for {self._own or 'ounces'}"
+            question = f"for {self._series_unit or 'ounces'}"
             self._options.doubt(cause, question, units=self._for_metal("price"))
 
     def _for_metal(self, key: str) -> dict[str, str]:
         """The option ``units`` with the current series' unit, and the stated one of securities."""
-        unit = _EXAMPLES[key].replace("oz", self._own.removesuffix("s") or "oz")
+        unit = _EXAMPLES[key].replace("oz", self._series_unit.removesuffix("s") or "oz")
         rest = self._stated(key)[0].strip()
         return {key: f"{rest}, {unit}" if rest and self._has_securities(key) else unit}
 
@@ -242,15 +249,15 @@ class Weights:
 
     def _parsed(self, text: str, parse: Callable[[str], WeightUnit] = weight_unit) -> WeightUnit:
         """The unit in a text, as a multiple of the unit of the current row's series."""
-        if not self._own:
+        if not self._series_unit:
             return parse(text)
         in_ounces, named = as_ounces(text)
         unit = parse(in_ounces)
         if unit.ounces is None:
             return unit
-        size = size_in(self._own, min(named, default=OUNCES))  # a tola is parsed as ounces
+        size = size_in(self._series_unit, min(named, default=OUNCES))  # a tola is parsed as ounces
         if size is None or len(named) > 1:
-            raise FileError(f"expected {self._series} in {self._own}, got {quoted(text)}")
+            raise FileError(f"expected {self._series} in {self._series_unit}, got {quoted(text)}")
         return replace(unit, ounces=unit.ounces * size)
 
     def _is_one_unit(self, text: str) -> bool:
@@ -259,15 +266,15 @@ class Weights:
 
     def _may_convert(self, record: Record) -> bool:
         """Whether a row's quantity has another unit than its series, so a bare price is unclear."""
-        beside = self._found.figure(record.cells[self._key])[1]
+        beside = self._table.figure(record.cells[self._key])[1]
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         return unit is not None and unit.ounces != 1
 
-    def _shown_own(self, unit: WeightUnit) -> str:
+    def _shown_in_series_unit(self, unit: WeightUnit) -> str:
         size = (unit.ounces or 1) * unit.factor
         if size == 1:
-            return self._own.removesuffix("s")
-        return f"{Decimal(size.numerator) / size.denominator:,.6g} {self._own}"
+            return self._series_unit.removesuffix("s")
+        return f"{Decimal(size.numerator) / size.denominator:,.6g} {self._series_unit}"
 
     def _currency(
         self, places: tuple[WeightUnit, ...], cell: CellEntry, code: str, usual: str
@@ -279,7 +286,7 @@ class Weights:
             raise FileError(text, cell.line, cell.column)
         if code:
             return code
-        named = named or title_currency(self._found, "price", "", usual, asks=True) or (usual,)
+        named = named or title_currency(self._table, "price", "", usual, asks=True) or (usual,)
         return next(
             (currency for currency in named if currency in self._options.currencies), named[0]
         )
@@ -306,9 +313,9 @@ class Weights:
 
     def _column_units(self, key: str, cell: CellEntry) -> tuple[WeightUnit, WeightUnit]:
         """The units that the option and the header give the metal in a column."""
-        name = self._found.headers.get(key, "")
+        name = self._table.headers.get(key, "")
         header = self._parsed(name, header_unit)
-        if header.ounces is None and self._is_one_unit(below := self._found.own_units.get(key, "")):
+        if header.ounces is None and self._is_one_unit(below := self._table.own_units.get(key, "")):
             header = self._parsed(below)
         rest, of_metal = self._stated(key)
         if not of_metal:
@@ -332,7 +339,7 @@ class Weights:
             if not (header.is_clear and given.is_clear) or MINOR in (header.scale, given.scale):
                 if header.ounces == 1:
                     return None  # the default, whose scale is read as for money
-                name = quoted(self._found.headers[self._key])
+                name = quoted(self._table.headers[self._key])
                 raise self._question(self._key, f"the unit of {name} is unclear", cell)
         in_row = self._parsed(beside)
         if beside and not (in_row.is_clear and in_row.scale):
@@ -352,19 +359,19 @@ class Weights:
 
     def _title_scale(self, cell: CellEntry) -> int | None:
         """The scale that titles give to weights. One with a currency is that of the cash."""
-        in_titles = titles(self._found.remarks)
+        in_titles = titles(self._table.remarks)
         if in_titles.scales and in_titles.currencies:
             return None
         if in_titles.scales:
             self._doubt("the scale in the title is also applied to the weights", cell)
-        return title_scale(self._found, self._key, self._options)
+        return title_scale(self._table, self._key, self._options)
 
     def _doubt_ounces(self, cell: CellEntry) -> None:
         """Question the default unit, under every schema if a title mentions another."""
-        for row in self._found.remarks:
+        for row in self._table.remarks:
             if self._parsed(row.text).ounces not in (None, 1):
                 raise self._question(self._key, f"{quoted(row.text)} may give the unit", cell)
-        if not self._own:
+        if not self._series_unit:
             self._doubt("weights without a clear unit are taken for fine ounces", cell)
         elif not self._column_units(self._key, cell)[1].is_clear:
             raise self._question(self._key, "the unit in the header is unclear", cell)
@@ -375,8 +382,8 @@ class Weights:
         self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
 
     def _question(self, key: str, cause: str, cell: CellEntry) -> OptionNeeded:
-        if self._own:
-            text = f"{cause}; for {self._own}"
+        if self._series_unit:
+            text = f"{cause}; for {self._series_unit}"
             return OptionNeeded(text, cell.line, cell.column, units=self._for_metal(key))
         text = f"{cause}; name it: {CHOICES}; for ounces"
         question = OptionNeeded(text, cell.line, cell.column, units=self._for_metal(key))
@@ -394,12 +401,12 @@ class Weights:
         exact = Decimal(ounces.numerator * UNITS_PER_OUNCE) / ounces.denominator
         minor = exact.to_integral_value(ROUNDINGS[options.rounding or "half-even"])
         if not 0 < minor <= MAX_AMOUNT:
-            unit = self._own or OUNCES
+            unit = self._series_unit or OUNCES
             text = f"expected a weight from 0.001 to 10^14 {unit}, got {quoted(cell.text)}"
             raise FileError(text, cell.line, cell.column)
         if minor != exact:
             if not (is_converted or options.rounding):
-                unit = self._own or "ounce"
+                unit = self._series_unit or "ounce"
                 text = f"{quoted(cell.text)} is finer than 0.001 {unit}; to round each weight"
                 raise OptionNeeded(text, cell.line, cell.column, rounding="half-even")
             count, change = options.summary.rounded.get(series, (0, Decimal(0)))
@@ -407,7 +414,7 @@ class Weights:
             options.summary.rounded[series] = count + 1, change
         return int(minor)
 
-    def _counted(self, amount: Amount) -> str:
+    def _add_to_totals(self, amount: Amount) -> str:
         """Add an amount to the file's totals, and write it in scenario notation."""
         totals = self._options.summary.totals
         totals[amount.asset] = totals.get(amount.asset, 0) + amount.minor

@@ -24,8 +24,8 @@ from scenarios.files.row_totals.sums import (
     agrees,
     amount_of,
     is_declared,
-    ledgers_of,
     mismatch,
+    possible_sums,
 )
 from scenarios.files.row_totals.totals import ANSWERS, STATISTIC
 from scenarios.support.short_lists import listed
@@ -57,8 +57,8 @@ def doubt_double_counting(
             if key in row.cells
         }
         bounds = [*(row.line for row in (*table.remarks, *totals)), *firsts.values()]
-        sums, *_ = ledgers = ledgers_of(rows, skipped, bounds, value)
-        totals = [total for total in totals if _verify(total, ledgers, options)]
+        sums, *_ = all_sums = possible_sums(rows, skipped, bounds, value)
+        totals = [total for total in totals if _verify(total, all_sums, options)]
         verified = sums.included(totals)
         if lines := [line for line in sums.subtotals(verified, options) if line in read]:
             cause = (
@@ -95,13 +95,13 @@ def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> 
         options.warn(cause, ANSWERS, lines[0], skip=lines)
 
 
-def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:
+def _verify(record: Record, all_sums: list[Sums], options: Reading) -> bool:
     """Whether a total equals its rows. Warn if it doesn't, and only ``lines`` made it a total."""
-    if any(sums.rows_of(record) or agrees(*sums.difference(record)) for sums in ledgers):
+    if any(sums.rows_of(record) or agrees(*sums.difference(record)) for sums in all_sums):
         return True
     is_average = any(STATISTIC.fullmatch(words(cell)) for cell in record.row)
     if str(record.line) in options.lines and not is_average:
-        total, expected, _ = ledgers[0].difference(record)
+        total, expected, _ = all_sums[0].difference(record)
         cause = f"the total {mismatch(total, expected)}; look for missing or repeated rows"
         question = "to accept the difference, delete this entry of lines and, in its place"
         options.warn(cause, question, record.line, skip=[record.line])

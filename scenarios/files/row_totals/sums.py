@@ -156,7 +156,7 @@ def mismatch(total: Decimal, expected: Decimal) -> str:
     return f"{text}, a difference of {total - expected:+,f}"
 
 
-def ledgers_of(
+def possible_sums(
     rows: list[Record], skipped: list[Record], bounds: list[int], value: _Value
 ) -> list[Sums]:
     """The sums of ``rows`` without and with the ``skipped`` ones, which a total may include."""
@@ -205,15 +205,15 @@ def is_declared(text: str, options: Reading) -> bool:
     return bool(text in options.names or directory.knows(text) or directory.has_account(text))
 
 
-def amount_of(found: Table, key: str, record: Record) -> Decimal | None:
+def amount_of(table: Table, key: str, record: Record) -> Decimal | None:
     """A row's amount; None if it is unreadable, which its conversion reports."""
     cell = record.cells.get(key)
     try:
         if cell is None or cell.value in NIL:
             return Decimal(0)
-        number, unit = found.number(cell)
-        if unit and not is_unit(unit) and len(found.marks(key)) == 1:
-            return found.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
-        return number * (unit_of(unit, found.codes).scale or 1)
+        number, unit = table.number(cell)
+        if unit and not is_unit(unit) and len(table.marks(key)) == 1:
+            return table.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
+        return number * (unit_of(unit, table.codes).scale or 1)
     except (FileError, ValueError):
         return None

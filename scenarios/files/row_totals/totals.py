@@ -29,8 +29,8 @@ from scenarios.files.row_totals.sums import (
     agrees,
     amount_of,
     is_declared,
-    ledgers_of,
     mismatch,
+    possible_sums,
     rounding_error,
     unlike_records,
 )
@@ -86,7 +86,7 @@ class Doubts:
 
 
 def without_totals(
-    found: Table,
+    table: Table,
     columns: tuple[Column, ...],
     skipped: list[Record],
     notes: list[int],
@@ -98,19 +98,19 @@ def without_totals(
     doubts = Doubts()
     key = next((column.key for column in columns if column.summed), "")
     labels = {
-        row.line: text for row in found.records if (text := _label(row, key, options)) is not None
+        row.line: text for row in table.records if (text := _label(row, key, options)) is not None
     }
-    plain = [row for row in found.records if row.line not in labels]
+    plain = [row for row in table.records if row.line not in labels]
     wanted = options.where.get(SECTION, "")
     sections = {*map(folded, (wanted, *wanted.split("|")))}
-    chosen = [row for row in found.records if wanted and folded(row.section) in sections]
-    chosen = chosen or list(found.records)
+    chosen = [row for row in table.records if wanted and folded(row.section) in sections]
+    chosen = chosen or list(table.records)
     peers = [row for row in chosen if row.line not in labels] or plain
     if not labels or not plain:
-        return list(found.records), doubts
+        return list(table.records), doubts
     numeric, value = (
         {column.key for column in columns if column.numeric},
-        partial(amount_of, found, key),
+        partial(amount_of, table, key),
     )
     # The fields that every unlabelled row fills. A labelled row that fills them too is a record.
     fields = {
@@ -120,7 +120,7 @@ def without_totals(
     }
     sums = Sums(plain, [*notes, *labels], value)
     chosen_lines = {row.line for row in chosen}
-    for record in [row for row in found.records if row.line in labels]:
+    for record in [row for row in table.records if row.line in labels]:
         if _is_complete(record, labels[record.line], fields, numeric):
             label = labels.pop(record.line)
             try:
@@ -129,15 +129,15 @@ def without_totals(
             except _TotalOrRecordError as question:
                 doubts.questions[record.line] = question
     # Compare the remaining labelled rows with the sums of the records.
-    rows = [row for row in found.records if row.line not in labels]
+    rows = [row for row in table.records if row.line not in labels]
     others = [row for row in skipped if _label(row, key, options) is None]
     bounds = [*notes, *labels, *{row.line for row in skipped} - {row.line for row in others}]
-    ledgers = ledgers_of(rows, others, bounds, value)
+    all_sums = possible_sums(rows, others, bounds, value)
     usual = [n for n in range(len(peers[0].row)) if all(row.at(n) for row in peers)]
     verdicts = {}
     for record in (row for row in chosen if row.line in labels):
         try:
-            verdicts[record.line] = _judged(record, labels[record.line], usual, ledgers, options)
+            verdicts[record.line] = _judged(record, labels[record.line], usual, all_sums, options)
         except _TotalOrRecordError as question:
             doubts.questions[record.line] = question
     likely = {line: labels[line] for line, verdict in verdicts.items() if verdict == "likely total"}
@@ -148,7 +148,7 @@ def without_totals(
     dropped = {line for line, verdict in verdicts.items() if verdict != "record"} - doubts.lines
     if dropped:
         options.summary.note(f"skipped as totals: line {listed(sorted(dropped))}")
-    return [row for row in found.records if row.line not in dropped], doubts
+    return [row for row in table.records if row.line not in dropped], doubts
 
 
 def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
@@ -158,22 +158,22 @@ def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
 
 
 def _judged(
-    record: Record, label: str, usual: list[int], ledgers: list[Sums], options: Reading
+    record: Record, label: str, usual: list[int], all_sums: list[Sums], options: Reading
 ) -> Literal["record", "likely total", "total"]:
     """Decide if an incomplete row is a total or a record; records fill the ``usual`` columns."""
-    total, is_plain = ledgers[0].value(record), bool(_TOTAL.fullmatch(words(label)))
-    count = max(sums.rows_of(record) for sums in ledgers)
+    total, is_plain = all_sums[0].value(record), bool(_TOTAL.fullmatch(words(label)))
+    count = max(sums.rows_of(record) for sums in all_sums)
     has_gap = any(record.at(n) in ("", *NIL) for n in usual)
     if not label:
         return "total" if count and has_gap else "record"
-    can_be_checked = total and all(sums.is_known for sums in ledgers)
+    can_be_checked = total and all(sums.is_known for sums in all_sums)
     if STATISTIC.fullmatch(words(label)) or (is_plain and not can_be_checked):
         return "total" if has_gap or (is_plain and "amount" in record.cells) else "likely total"
     if not total or not re.search(f"(?i){SUM}", label):
         return "record"
     if not count:
-        _question_difference(record, label, ledgers[0], options)
-    elif count == 1 and not (has_gap or ledgers[0].closes_group(record)):  # likely a coincidence
+        _question_difference(record, label, all_sums[0], options)
+    elif count == 1 and not (has_gap or all_sums[0].closes_group(record)):  # likely a coincidence
         raise _TotalOrRecordError(f"{quoted(label)} may be a total", record)
     return "total" if has_gap or is_plain or not count else "likely total"
 

@@ -37,7 +37,9 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError("clients.replies", f"{wanted}, got {got}: {why}")
 
 
-def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+def client_count_problems(
+    scenario: Scenario, genesis: Genesis, keys: Keys
+) -> Iterator[ScenarioError]:
     """Report the workload whose senders take the number of nodes above ``MAX_NODES``, and a
     new sender whose client would have the id of an observer."""
     room = room_for_clients(scenario)

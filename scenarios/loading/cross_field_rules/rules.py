@@ -26,7 +26,7 @@ from scenarios.derived_facts import declared, last_planned_us, ledger_nodes, sea
 from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
-from scenarios.loading.cross_field_rules.clients import reply_problems, room_problems
+from scenarios.loading.cross_field_rules.clients import client_count_problems, reply_problems
 from scenarios.loading.cross_field_rules.expect import expect_problems
 from scenarios.loading.cross_field_rules.faults import fault_problems
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
@@ -302,7 +302,7 @@ def _workloads(
     if sound and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
         yield from _recovery_proposer(scenario, genesis, keys)
         yield from _evidence_senders(scenario, genesis, keys)
-        yield from room_problems(scenario, genesis, keys)
+        yield from client_count_problems(scenario, genesis, keys)
         if any(verb.move for verb in governance_verbs(scenario)):
             yield from _emptied_accounts(scenario, genesis, keys)
         yield from busy_problems(scenario, submissions(scenario, genesis, keys))
