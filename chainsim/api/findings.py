@@ -27,7 +27,7 @@ from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
-from chainsim.runs.long_runs.progress_limit import impatient
+from chainsim.runs.long_runs.progress_limit import with_progress_limit
 from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import writing
@@ -201,7 +201,7 @@ def run_folder(
 
     def run(simulation: Simulation, _progress: object) -> RunResult:
         built.append(simulation)
-        return simulation.run(impatient(simulation, progress) if gives_up else progress)
+        return simulation.run(with_progress_limit(simulation, progress) if gives_up else progress)
 
     try:
         with grace(), watchdog(lambda: built[0].world.now_us if built else None):

@@ -13,7 +13,7 @@ EVERY: Final = 500
 """Heights between two prunings, each of which scans all tables."""
 
 
-class LeftBehind:
+class HeightPruner:
     """Tells checks when they may free the state of old heights: those well below the slowest honest
     validator, even one that is down or has not started."""
 

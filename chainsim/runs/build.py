@@ -296,12 +296,12 @@ class Simulation(Setup):
         continues without new load, and only safety, money and liveness are checked."""
         settled = self.settled()
         self.world.close()
-        if not settled or self._wants_more():
+        if not settled or self._checks_need_time():
             # A request that is open now may be merely slow, and only more time can show that. Take
             # the figures first, so that they describe the scenario's own duration.
             self._closing = self._read()
             self.seal()
-            self.world.run(NEVER_US, stop=self._decided, progress=self._progress)
+            self.world.run(NEVER_US, stop=self._has_verdicts, progress=self._progress)
             self.world.close()
         return self.finish("settled" if settled else "duration")
 
@@ -311,7 +311,7 @@ class Simulation(Setup):
         self.measurement.checkpoints.seal(self.context.node_of)
         self._inform_standbys()  # Sealing ends all subscriptions, but nodes must still move.
 
-    def _decided(self) -> bool:
+    def _has_verdicts(self) -> bool:
         """Whether the extra time after the scenario's end has given the checks their verdicts."""
         world, cluster = self.world, self.suite.cluster
         needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_decide()
@@ -322,9 +322,11 @@ class Simulation(Setup):
         # With time-outs that are far too short, nodes could exchange messages almost without end.
         if self._message_cap.is_exceeded():
             return True
-        return not self._wants_more() if self.settled() else self.suite.is_decided(world.now_us)
+        return (
+            not self._checks_need_time() if self.settled() else self.suite.is_decided(world.now_us)
+        )
 
-    def _wants_more(self) -> bool:
+    def _checks_need_time(self) -> bool:
         """Whether any check needs more simulated time to reach a verdict."""
         return self.suite.wants_more(self.world.now_us, final_state.standings(self.world))
 

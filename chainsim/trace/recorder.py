@@ -137,7 +137,7 @@ class Recorder:
     def seal(self) -> None:
         """Ends the measured run: freezes digest and file, and drops all subscribers except those to
         violations. ``after_seal`` may then subscribe again."""
-        self._settle()
+        self._flush()
         self.sealed = True
         violation_subscribers = self._subscribers.get(Violation, [])
         self.forget_subscribers()
@@ -163,7 +163,7 @@ class Recorder:
             if self._file is not None:
                 self._unwritten.append(plain)
             if len(unhashed) >= _PENDING_LIMIT:
-                self._settle()
+                self._flush()
         if kind is Signed:
             named = self._signed.get(record.type)
         else:
@@ -209,7 +209,7 @@ class Recorder:
 
     def digest(self) -> str:
         """The run's fingerprint: the hexadecimal SHA-256 of all hashed records so far."""
-        self._settle()
+        self._flush()
         return self._hash.hexdigest()
 
     def close(self) -> None:
@@ -231,7 +231,7 @@ class Recorder:
         self._abandoned = self._file  # freeing the object would flush it into the shared file
         self._file = None
 
-    def _settle(self) -> None:
+    def _flush(self) -> None:
         """Hashes and writes the buffered records."""
         # Encoding one list takes half the time of encoding each item. Cut off the list's
         # MessagePack header, so that the digest doesn't depend on where the buffer was flushed.

@@ -27,7 +27,7 @@ from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import is_named, is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.long_runs.progress_limit import NoProgress, impatient
+from chainsim.runs.long_runs.progress_limit import NoProgress, with_progress_limit
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.users_errors import origin_of
 from chainsim.runs.users_code.variants import lost_checks_note
@@ -238,7 +238,7 @@ def run_scenario(
             coverage = Coverage(scenario, recorder)
             if begin is not None:
                 begin(simulation)
-            watched = impatient(simulation, progress) if gives_up else progress
+            watched = with_progress_limit(simulation, progress) if gives_up else progress
             result = simulation.run(watched, until_failed=until_failed)
     except (Exception, Abandoned) as error:
         if simulation is not None:

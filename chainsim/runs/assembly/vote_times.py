@@ -25,7 +25,7 @@ def quorum_round_trip_us(scenario: Scenario) -> int:
 
     def round_trip_us(index: int, city: str) -> int:
         others = cities[:index] + cities[index + 1 :]
-        return _of_quorum(
+        return _quorum_time_us(
             scenario, [0, *(one_way_us[city, b] + one_way_us[b, city] for b in others)]
         )
 
@@ -36,7 +36,9 @@ def timeout_warning(scenario: Scenario) -> str:
     """A warning if links or disks are too slow for the leader's time-out; otherwise empty."""
     timeout = leader_timeout(declared(scenario), settings_of(Parameters, scenario.consensus))
     own_us = (validator.disk.fsync if validator.disk else None for validator in scenario.validators)
-    fsync_us = _of_quorum(scenario, [scenario.disk.fsync if us is None else us for us in own_us])
+    fsync_us = _quorum_time_us(
+        scenario, [scenario.disk.fsync if us is None else us for us in own_us]
+    )
     round_trip_us = quorum_round_trip_us(scenario)
     if not timeout.outlasted_by(round_trip_us, fsync_us):
         return ""
@@ -47,6 +49,6 @@ def timeout_warning(scenario: Scenario) -> str:
     )
 
 
-def _of_quorum(scenario: Scenario, times_us: list[int]) -> int:
+def _quorum_time_us(scenario: Scenario, times_us: list[int]) -> int:
     """The time by which a quorum of validators has finished, given each one's finishing time."""
     return sorted(times_us)[quorum_size(len(times_us), configured_bound(scenario)) - 1]

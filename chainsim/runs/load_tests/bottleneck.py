@@ -84,11 +84,13 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
         limit = next(candidate for candidate in candidates if candidate.setting == best.setting)
         sign = described(limit.use) if limit.use else limit.sign
         text = f"{source}, {sign}; {_gain(best)}" if sign else f"{source}, {_gain(best)}"
-        return replace(_naming([limit], text, busiest), is_tested=True, relief=best)
+        return replace(_bottleneck_of([limit], text, busiest), is_tested=True, relief=best)
     tried = [relief.setting for relief in reliefs]
     untried = [candidate for candidate in candidates if candidate.setting not in tried]
     text = f"{_signs(candidates, busiest)}; relieving {' or '.join(tried)} gained less than 10 %"
-    return replace(_naming([], f"{source}, {text}{_advice(untried)}", busiest), is_tested=True)
+    return replace(
+        _bottleneck_of([], f"{source}, {text}{_advice(untried)}", busiest), is_tested=True
+    )
 
 
 def _find_by_repeating(
@@ -109,10 +111,10 @@ def _find_by_repeating(
 def _untested(candidates: Sequence[Candidate], busiest: Use | None) -> Bottleneck:
     notable = [candidate for candidate in candidates if candidate.sign][:MAX_TRIES]
     text = _signs(candidates, busiest) + _advice(notable or candidates)
-    return _naming(notable, text, busiest)
+    return _bottleneck_of(notable, text, busiest)
 
 
-def _naming(candidates: Sequence[Candidate], text: str, busiest: Use | None) -> Bottleneck:
+def _bottleneck_of(candidates: Sequence[Candidate], text: str, busiest: Use | None) -> Bottleneck:
     """A bottleneck with the settings of ``candidates``, and the resource of the first."""
     if not candidates:
         return Bottleneck(resource="none", description=text, busiest=busiest)

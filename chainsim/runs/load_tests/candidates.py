@@ -61,7 +61,11 @@ class Candidate(NamedTuple):
 
 def candidates_of(measured: Utilisation) -> list[Candidate]:
     """The candidates of the measured period, the likeliest first, and each setting once."""
-    every = (*_of_resources(measured), *_of_blocks(measured), *_of_clients(measured))
+    every = (
+        *_resource_candidates(measured),
+        *_block_candidates(measured),
+        *_client_candidates(measured),
+    )
     by_setting: dict[str, Candidate] = {}
     for candidate in sorted(every, key=lambda candidate: -candidate.rank_ppm):
         if candidate.rank_ppm > 0:
@@ -83,19 +87,19 @@ def described(use: Use) -> str:
     return f"{name} was {percent(use.busy_ppm, PPM)} busy ({work})"
 
 
-def _of_resources(measured: Utilisation) -> Iterator[Candidate]:
+def _resource_candidates(measured: Utilisation) -> Iterator[Candidate]:
     """Yields a candidate for the setting behind each kind of work on each CPU and link."""
     scenario = measured.simulation.scenario
     for use in measured.uses():
         main_ppm = max(use.work_ppm.values(), default=0)
         for work, share_ppm in use.work_ppm.items():
-            setting = _price(scenario, use, work)
+            setting = _cost_setting(scenario, use, work)
             rank_ppm = use.busy_ppm * share_ppm // main_ppm
             sign = described(use) if rank_ppm >= BUSY_PPM else ""
             yield Candidate(setting, _value(scenario, setting), rank_ppm, sign, use, work)
 
 
-def _of_blocks(measured: Utilisation) -> Iterator[Candidate]:
+def _block_candidates(measured: Utilisation) -> Iterator[Candidate]:
     """The settings that limit the size of blocks, or the pace at which they follow each other."""
     scenario, blocks = measured.simulation.scenario, measured.blocks
     for limit, count in measured.block_limits.items():
@@ -115,7 +119,7 @@ def _of_blocks(measured: Utilisation) -> Iterator[Candidate]:
         yield Candidate(setting, value, WAITING_RANK * waited_us // measured.length_us)
 
 
-def _of_clients(measured: Utilisation) -> Iterator[Candidate]:
+def _client_candidates(measured: Utilisation) -> Iterator[Candidate]:
     """The caps on one client's requests that its backlog exceeded at the end of the period."""
     simulation, end_us = measured.simulation, measured.since_us + measured.length_us
     requests = simulation.measurement.requests(simulation.world.now_us)
@@ -135,7 +139,7 @@ def _of_clients(measured: Utilisation) -> Iterator[Candidate]:
         yield Candidate(WINDOW_SETTING, window, WINDOW_RANK, sign, client=client)
 
 
-def _price(scenario: Scenario, use: Use, work: str) -> str:
+def _cost_setting(scenario: Scenario, use: Use, work: str) -> str:
     """The setting that determines how long ``work`` takes on the resource ``use``."""
     if use.window:
         return "network.loss" if scenario.network.loss else "network.latency"

@@ -25,7 +25,7 @@ class NoProgress(Interrupted):
     """The run has used up its messages, and has no verdict on liveness."""
 
 
-def impatient(
+def with_progress_limit(
     simulation: Simulation, progress: Callable[[Progress], None]
 ) -> Callable[[Progress], None]:
     """Wrap a run's progress callback, so that it raises ``NoProgress`` at the message limit. This

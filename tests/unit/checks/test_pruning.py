@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.benchmark.network import STEADY, steady
-from chainsim.checks.pruning import LeftBehind
+from chainsim.checks.pruning import HeightPruner
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.records import Executed
 from consensus.protocol import Parameters
@@ -32,9 +32,9 @@ def remembered(simulation: Simulation) -> int:
 def test_pruning_halves_the_memory_of_checks_and_keeps_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(LeftBehind.__init__, "__defaults__", (1 << 62,))
+    monkeypatch.setattr(HeightPruner.__init__, "__defaults__", (1 << 62,))
     everything, whole = ran()
-    monkeypatch.setattr(LeftBehind.__init__, "__defaults__", (20,))
+    monkeypatch.setattr(HeightPruner.__init__, "__defaults__", (20,))
     forgetful, short = ran()
     assert short == whole
     assert remembered(forgetful) < remembered(everything) // 2
@@ -42,7 +42,7 @@ def test_pruning_halves_the_memory_of_checks_and_keeps_their_verdicts(
 
 def test_a_stalled_validator_prevents_pruning_of_its_heights() -> None:
     forgotten: list[int] = []
-    behind = LeftBehind(("a", "b"), Parameters(window=4), forgotten.append, every=10)
+    behind = HeightPruner(("a", "b"), Parameters(window=4), forgotten.append, every=10)
     executed = Executed(0, "a", 1, b"", b"", b"", b"", 0, False)
     for height in range(1, 401):
         behind.on_record(msgspec.structs.replace(executed, sequence=height))
@@ -76,7 +76,7 @@ at = "26100ms"
 def test_a_validator_that_ends_below_the_pruned_height_raises_no_safety_alarm(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(LeftBehind.__init__, "__defaults__", (20,))
+    monkeypatch.setattr(HeightPruner.__init__, "__defaults__", (20,))
     text = STEADY.format(n=4, signatures="fast", rate=10, stop="26.1", duration="26.5")
     result = build(loader.load_text(text + ROT)).run()
     assert result.end.nodes["v2"].executed < 50
