@@ -19,7 +19,7 @@ from scenarios.errors import WithRemedy
 
 DEEPEST_HEADER: Final = 60
 """The number of leading rows searched for a header, which a sheet may have beyond its limit."""
-SAVE_SEPARATELY: Final = "save the table in a file of its own"
+ALONE: Final = "save the table in a file of its own"
 """The remedy that ends each message about a workbook that is too large."""
 ERROR: Final = "#VALUE!"
 """Stands for an error whose kind is not recorded."""
@@ -77,9 +77,7 @@ class Marks(msgspec.Struct):
         if self.height > rows + DEEPEST_HEADER or self.width > columns or area > cells:
             size = f"{self.height:,} rows and {self.width:,} columns"
             size += f" (at most {rows:,} rows, {columns:,} columns and {cells:,} cells)"
-            raise WithRemedy(
-                f'sheet "{self.name}" has {size}; delete stray cells, or {SAVE_SEPARATELY}'
-            )
+            raise WithRemedy(f'sheet "{self.name}" has {size}; delete stray cells, or {ALONE}')
 
     def set_format(self, row: int, column: int, code: str) -> None:
         """Record a number format, if it contains text, pads with zeros or divides."""
@@ -167,15 +165,11 @@ class Scanner:
         self._elements += 1
         max_elements = max(4 * self._limits.cells, 100_000)
         if self._elements + int(attributes.get("uniqueCount", 0)) > max_elements:
-            raise WithRemedy(
-                f"the file has more than {max_elements:,} cells and labels; {SAVE_SEPARATELY}"
-            )
+            raise WithRemedy(f"the file has more than {max_elements:,} cells and labels; {ALONE}")
         name = tag.rpartition(":")[2]
         self._listed += name == "sheet" or tag == "table:table"
         if self._listed > self._limits.sheets:
-            raise WithRemedy(
-                f"the file has more than {self._limits.sheets} sheets; {SAVE_SEPARATELY}"
-            )
+            raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
         if tag.startswith("table:"):
             self._start_open_document(name, attributes)
         elif tag == "text:p" and self._numbers:

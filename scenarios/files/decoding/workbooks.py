@@ -27,7 +27,7 @@ from xml.etree.ElementTree import ParseError, fromstring
 from zipfile import ZipFile
 
 from scenarios.errors import WithRemedy
-from scenarios.files.decoding.extent import SAVE_SEPARATELY, Limits, Marks, Scanner
+from scenarios.files.decoding.extent import ALONE, Limits, Marks, Scanner
 
 Grid = tuple[str, list[list[object]], Marks]
 """A sheet's name, its values from the first row and column on, and its special cells."""
@@ -51,7 +51,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
         size = sum(part.file_size for part in packed.infolist())
         if size > limits.unpacked_bytes:
             text = f"the file unpacks to {size:,} bytes, which is too large"
-            raise WithRemedy(f"{text} (at most {limits.unpacked_bytes:,}); {SAVE_SEPARATELY}")
+            raise WithRemedy(f"{text} (at most {limits.unpacked_bytes:,}); {ALONE}")
         names = _sheet_names(packed)
         for part in _scanned_parts(packed):
             with packed.open(part) as file:
@@ -142,9 +142,7 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
 
 def _check_total(sheets: list[Marks], limits: Limits) -> None:
     if sum(sheet.height * sheet.width for sheet in sheets) > 4 * limits.cells:
-        raise WithRemedy(
-            f"the file has more than {4 * limits.cells:,} cells in total; {SAVE_SEPARATELY}"
-        )
+        raise WithRemedy(f"the file has more than {4 * limits.cells:,} cells in total; {ALONE}")
 
 
 def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:
