@@ -1,10 +1,13 @@
 """Finds honest validators that hold proof of equivocation and don't report it (PBFT rule 33, QBFT
 rule 15).
 
-A validator needs no evidence to decide a block, so no other check notices if evidence is lost.
-These rules keep their own list of the proposals and votes that each validator has processed. They
-ask the replica only for its position: a message of another view, or outside the window, creates no
-duty, because a replica with bounded memory may drop it.
+A validator needs no evidence to decide a block, so no other check notices if evidence is lost. This
+part of the liveness check keeps its own list of the proposals and votes that each validator has
+processed. It reads only the replica's view and window: a message outside them need not be reported,
+because a replica with bounded memory may drop it.
+
+A *variant* is a user's subclass of the PBFT or QBFT replica that chainsim ships. Its ``handle``
+method may delay a message before it calls the shipped ``handle``, so it gets a grace period.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ from consensus.types import Digest, NodeId, Sequence, View
 
 
 class VoteKey(NamedTuple):
-    """An honest validator signs only one digest under each such key (rule 24)."""
+    """Identifies one vote. An honest validator signs only one digest per key (PBFT rule 24)."""
 
     signer: NodeId
     type: str
@@ -52,11 +55,12 @@ class _Receiver:
     """The first digest under each key above the checkpoint ``stable``."""
     stable: Sequence = 0
     conflicts: dict[VoteKey, int | None] = field(default_factory=dict)
-    """The conflicts that it must report, each with the number of disk writes that must be durable
-    before the trace shows the report. That number is None until the next message arrives."""
+    """The conflicts that the validator must report, each with the number of its disk writes that
+    must be durable before the trace shows the report. That number is None until the next message
+    arrives."""
     put_aside: dict[VoteKey, Finding | None] = field(default_factory=dict)
-    """The keys of the messages that a variant's ``handle`` has kept from the shipped one, each with
-    the finding that stands unless the variant passes such a message on later."""
+    """The messages that a variant has not passed on to the shipped ``handle``. The value is the
+    violation to report if the variant never does, or None while there is no conflict."""
 
 
 class LostEvidence(Rules):
@@ -68,7 +72,8 @@ class LostEvidence(Rules):
         self._reported: Final[dict[tuple[NodeId, NodeId], set[VoteKey]]] = defaultdict(set)
         """The keys that have been reported, by reporter and culprit."""
         self._recorder: Recorder | None = None
-        """The trace, for as long as there is no reason to follow it."""
+        """The recorder to which ``_subscribe`` has yet to subscribe; None once it has."""
+        # A fault can turn a validator Byzantine in the middle of the run.
         self._context.roster.on_turn.append(lambda _node: self._subscribe())
 
     def listen(self, recorder: Recorder) -> None:
@@ -102,14 +107,14 @@ class LostEvidence(Rules):
                     yield Pending(Awaited.MESSAGE, node, finding.at_us + grace_us)
 
     def _on_handled(self, record: VariantHandled) -> None:
-        """Tell a variant that handles a vote a little later from one that discards it."""
+        """Track which messages a variant holds back, and forget those that it passes on later."""
         receiver, event = self._receivers[record.node], record.event
-        taken = [step.message for step in record.shipped if isinstance(step, Receive)]
-        if isinstance(event, Receive) and event.message not in taken:
+        passed_on = [step.message for step in record.shipped if isinstance(step, Receive)]
+        if isinstance(event, Receive) and event.message not in passed_on:
             key = VoteKey.of(event.message)
             if key in receiver.digests:
                 receiver.put_aside.setdefault(key, None)
-        for key in map(VoteKey.of, taken):
+        for key in map(VoteKey.of, passed_on):
             if key in receiver.put_aside:
                 # The replica may have left the view meanwhile, so its duty is no longer known.
                 del receiver.put_aside[key]

@@ -1,7 +1,9 @@
-"""Decides whether a run shows harm from the messages that a variant's ``handle`` has omitted.
+"""Decides whether a run shows harm from the messages that a protocol variant has omitted.
 
-A correct variant may hold a message for as long as it can't change anything, such as a lone
-VIEW-CHANGE. So an omission (see ``overrides``) is a violation only if its validator
+A *variant* is a user's subclass of the PBFT or QBFT replica. It has an *omission* if its ``handle``
+method discards a received message or withholds one of its own; ``overrides.py`` detects that. A
+correct variant may hold a message for as long as it can't change anything, such as a lone
+VIEW-CHANGE. So an omission is a violation only if its validator
 
 - missed several blocks, checkpoints or view changes that the others completed,
 - stayed silent as a leader, until a later view decided a block,
@@ -10,7 +12,7 @@ VIEW-CHANGE. So an omission (see ``overrides``) is a violation only if its valid
 
 The other checks tolerate these, because resends, view changes and the other validators make up for
 them. A fault or lost messages could do the same to a correct variant. So harm counts only if it
-arose while the validator had lossless links to a live quorum.
+arose while the validator had lossless links to a quorum of honest, unimpaired validators.
 """
 
 from __future__ import annotations
@@ -27,9 +29,10 @@ from consensus.types import NodeId, Sequence
 from scenarios.support.rng import PPM
 
 GRACE_INTERVALS: Final = 4
-"""The status intervals for which a variant may put messages aside, as for batching."""
+"""For how many status intervals (periods of the STATUS heartbeat) a variant may hold messages back,
+for example to batch them."""
 REPEATED: Final = 2
-"""The missed steps that show harm. A single one is like a lost message, which does none."""
+"""How many missed steps count as harm. A single one is like a lost message, which is harmless."""
 
 
 class Omitted(NamedTuple):
@@ -44,25 +47,26 @@ class Omission:
     """The messages of one type that a validator has omitted since the last one got through."""
 
     finding: Finding
-    """Describes the first of them."""
+    """The violation to report, which describes the first omitted message."""
     first: Message
     is_withheld: bool
-    """Whether they are the validator's own messages; otherwise it has received them."""
+    """True if the validator withheld its own messages, False if it discarded received ones."""
     steps: dict[Sequence, int] = field(default_factory=dict)
-    """When the first of them was omitted, by the height of its block or checkpoint. A view change
-    has the height of the block that followed it."""
+    """The steps that the validator missed: height of the block or checkpoint -> time of the first
+    omitted message. A view change has the height of the block that followed it."""
     unanswered: dict[tuple[NodeId, Sequence], int] = field(default_factory=dict)
-    """When it first denied help to each lagging validator at each of its heights."""
+    """(lagging peer, its height) -> when the validator first failed to help that peer."""
     unsent_call: Omitted | None = None
-    """The last one that called for a view in which no block has been decided yet."""
+    """The last withheld call for a new view (VIEW-CHANGE or ROUND-CHANGE), until a block is decided
+    in that view or a later one."""
     as_leader: Omitted | None = None
-    """The last one without which the validator could not lead its view."""
+    """The last omitted message that the validator needed in order to lead its view."""
     lost_view_us: int | None = None
-    """The time of such a message, if a later view has decided a block instead."""
+    """The time of ``as_leader``, once a later view has decided a block instead."""
 
 
 class Harm:
-    """Collects what follows from each omission, and judges it."""
+    """Records the consequences of each omission, and judges whether they amount to harm."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self._cluster: Final = cluster
@@ -88,8 +92,11 @@ class Harm:
             omission.as_leader = Omitted(message, now_us)
 
     def on_unanswered(self, omission: Omission, core: Core, peer: NodeId, now_us: int) -> None:
-        """Note that a validator ignored a peer's STATUS, or withheld an answer. That counts if it
-        has the peer's next block, and the peer has long lacked it."""
+        """Note that a validator ignored a peer's STATUS, or withheld an answer.
+
+        This counts only if the validator has the peer's next block, and that block was decided more
+        than the grace period ago.
+        """
         if peer not in self._context.honest:
             return
         height = self._cluster.validators[peer].height
@@ -98,7 +105,8 @@ class Harm:
             omission.unanswered.setdefault((peer, height), now_us)
 
     def on_block(self, omission: Omission, record: Executed) -> None:
-        """Note whether the others have changed the view without the validator, or to replace it."""
+        """Note whether a new block shows that the others changed the view without the validator's
+        vote, or replaced the validator as leader."""
         call = omission.unsent_call
         if call is not None and self._views_beyond(call.message, record) >= 0:
             omission.steps[record.sequence] = call.at_us
@@ -111,8 +119,8 @@ class Harm:
                 omission.lost_view_us = led.at_us
 
     def _views_beyond(self, message: Message, record: Executed) -> int:
-        """By how many views a block was decided after the view of ``message``; negative if it was
-        decided before, or if their views can't be compared."""
+        """The view of the block in ``record`` minus the view of ``message``; -1 if the two can't be
+        compared."""
         view, sequence = message.slot()
         # Under QBFT, each height counts its rounds from 0.
         if record.block is None or (self._context.protocol.rounds and sequence != record.sequence):
@@ -149,7 +157,8 @@ class Harm:
         return self._cluster.top
 
     def _stays_outside_view(self, omission: Omission, since_us: int, now_us: int) -> bool:
-        """Whether others have long been at work in the view that a discarded message was for."""
+        """Whether the validator discarded a view-change message and never entered that view,
+        although others entered it more than the grace period ago and have decided blocks since."""
         cluster, message, protocol = self._cluster, omission.first, self._context.protocol
         if omission.is_withheld or protocol.rounds or not isinstance(message, protocol.changes):
             return False
@@ -166,7 +175,7 @@ class Harm:
         return is_at_work and since_us <= start_us and start_us + self.grace_us < now_us
 
     def _undisturbed_since(self, node: NodeId) -> int | None:
-        """Since when a validator has had lossless links to a live quorum; None if it has none."""
+        """The time since which a validator has had lossless links to a live quorum, or None."""
         connectivity = self._cluster.connectivity
         for quorum in connectivity.quorums():
             since_us = connectivity.connected_since(node, quorum)

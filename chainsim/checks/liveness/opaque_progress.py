@@ -1,7 +1,8 @@
-"""Progress of an opaque protocol: a stable quorum serves its clients within the declared bound.
+"""The liveness check for *opaque* protocols, whose messages the checks can't read, such as Raft.
 
-``stability`` says when a quorum is stable. Requests that stay open under other conditions are not
-judged, unless no protocol could serve them. The verdict names lagging validators that it excuses.
+A *stable* quorum (honest, at full speed and well connected; see ``stability.py``) must serve its
+clients within a bound. Requests that stay open under other conditions are not judged, unless no
+protocol could serve them. The verdict names the lagging validators that it excuses.
 
 Progress is required only while no fault impairs the client's links. From the last change to any
 process, link or clock, each client's oldest request must be final within
@@ -9,10 +10,10 @@ process, link or clock, each client's oldest request must be final within
     (P + 3 client retries + 16 steps + the scenario's clock errors
        + the recovery time of ordered links) / (1-p)^4
 
-P is the declared ``progress_us``. Without one, it is 25 time-outs per member of a quorum, because
-randomised elections have no worst case. Steps and p are as in ``progress_bound``. Delay and loss
-extend the bound, but never suspend it: a protocol whose time-outs are too short for its network
-fails.
+P is the ``progress_us`` that the protocol declares. Without one, it is 25 time-outs per member of a
+quorum, because randomised elections have no worst case. A *step* is the time to send and process
+one message, and p is the share of messages lost. Delay and loss extend the bound, but never suspend
+it: a protocol whose time-outs are too short for its network fails.
 """
 
 from __future__ import annotations
@@ -36,11 +37,12 @@ from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Submitte
 from consensus.types import NodeId
 
 TIMEOUTS_PER_VOTER: Final = 25
-"""The undeclared bound, in time-outs per member of a quorum. Randomised elections have no worst
-case: if only one of q voters has the newest log, it wins a round of one to two time-outs with a
-chance of about 1/q. So a correct protocol exceeds the bound very rarely even then."""
+"""The default for P, in time-outs per member of a quorum. If only one of q voters has the newest
+log, it wins an election round of one to two time-outs with a chance of about 1/q. So a correct
+protocol exceeds the bound very rarely even then."""
 ROUNDS: Final = 4
-"""Rounds of slowest steps in the bound: an election, a catch-up, a decision, and one spare."""
+"""The message rounds in the bound, of ``STEPS`` (4) steps each: an election, a catch-up, a
+decision, and one spare."""
 RETRIES: Final = 3
 """Client retransmissions in the bound: one finds the leader, one the reply, and one is spare."""
 
@@ -58,6 +60,7 @@ class OpaqueLiveness(Liveness):
         self._floods_since: int | None = None
         """The number of final requests when the run last reached the cap on messages."""
         self._unjudged = ""
+        """Why no bound applies to the requests that are open at the end; empty if one does."""
         self._excused: Final[dict[NodeId, tuple[int, str]]] = {}
         """Lagging validator -> (blocks behind, the reason why no deadline applied to it)."""
 
@@ -114,6 +117,7 @@ class OpaqueLiveness(Liveness):
             return None
         start_us = max(since_us, quorum.since_us)
         step_us = self._step_us(quorum.members | {node}, start_us)
+        # Serving other requests extends the deadline, but by no more than the backlog can take.
         served_us = max(0, self.cluster.requests.ordered_us - start_us)
         due_us = start_us + self._bound_us(quorum, step_us, since_us)
         due_us += min(served_us, self._backlog_us(step_us)) + self.cluster.detour_us(node)
@@ -132,11 +136,11 @@ class OpaqueLiveness(Liveness):
         return self._backlog * block_us
 
     def _lag_excuse(self, quorum: Quorum) -> str:
-        """The reason why members of a stable quorum needn't catch up; empty if they must. A new
-        leader may leave earlier decisions unannounced until it has one of its own."""
+        """The reason why members of a stable quorum needn't catch up; empty if they must."""
         cluster = self.cluster
         if not self.context.honest.issuperset(cluster.connectivity.committee.ids):
             return "a Byzantine validator may withhold decisions"
+        # A new leader may leave earlier decisions unannounced until it has made one of its own.
         # A decision of the last leader may still have been under way when the period began.
         settled_us = quorum.since_us + cluster.bounds.timeout_us
         if cluster.block_us[cluster.top] <= settled_us:
@@ -175,11 +179,11 @@ class OpaqueLiveness(Liveness):
                 self._excused[node] = self.cluster.top - height, reason
 
     def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
-        """No rule says when an opaque protocol must have a leader, unless a request waits."""
+        """Return no validators: an opaque protocol needs a leader only while a request waits."""
         return []
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
-        """Report stuck validators, unless a permanent fault excuses them from catching up."""
+        """Report nothing: ``_deadline_before`` judges laggards, and ``at_end`` excuses the rest."""
 
     def _report_open_requests(self, end: RunEnd) -> None:
         """Report requests that are open at the end, or note the fault that excuses them."""

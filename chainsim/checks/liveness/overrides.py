@@ -1,15 +1,17 @@
 """Finds variants of PBFT and QBFT whose own ``handle`` discards or withholds a type of message.
 
-The invariants (``rules.Invariants``) read a replica's state. They assume that it holds what has
-arrived, and that what it records as sent has left. The shipped ``handle`` ensures both, and these
-rules do so for an override. A validator has an *omission* in a type of message if
+A *variant* is a user's subclass of a replica that chainsim ships. The invariants
+(``rules.Invariants``) assume that a replica's state holds what has arrived, and that what it
+records as sent has left. The shipped ``handle`` method ensures both; this part of the liveness
+check tests them for an overridden one. A validator has an *omission* in a type of message if
 
-- it discards an honest node's message for its next step, or
-- its replica signs a message, and ``handle`` doesn't send it with a valid signature.
+- it discards an honest node's message that concerns its next step, or
+- the shipped code signs a message, and the override doesn't send it with a valid signature.
 
 Duplicates and stale, early or forged messages are no omissions. The protocols tolerate loss and
-delay, so any later message of that type that gets through clears one. An old omission at the end of
-the run is a violation if the run shows harm from it (``omissions``). Otherwise it is only advice.
+delay, so any later message of that type that gets through clears an omission. One that has
+outlasted a grace period at the end of the run is a violation if it did harm (``omissions.py``).
+Otherwise the user only gets advice.
 
 Clients' requests are left out, because a variant may have its own rules for admitting them.
 """
@@ -39,20 +41,22 @@ from consensus.messages import Checkpoint, Message, Proposal, Status, Vote
 
 TAKE: Final = "held back or discarded {}, and accepted no later one"
 SEND: Final = "signed {}, but sent neither that nor a later one"
-"""The duties of a validator towards a type of message, each as the text of its violation."""
+"""TAKE and SEND are a validator's two *duties*: to accept and to send messages. Each constant
+serves as a key and as the text of the violation."""
 
 
 class Overrides(Rules):
-    """Compares what reaches and leaves a variant with what its shipped part takes and makes."""
+    """Compares a variant's input and output with those of the shipped ``handle`` that it wraps."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._omissions: dict[tuple[str, str, str], Omission] = {}
         """The open omissions, by validator, duty and type of message."""
         self._passed: Final[dict[tuple[str, str, str], tuple[int, ...]]] = defaultdict(tuple)
-        """The highest ``_place`` of a message that got through, under the same keys."""
+        """Under the same keys, the highest ``_position`` of a message that got through."""
         self._unsent: Final[dict[tuple[str, str], list[Message]]] = defaultdict(list)
-        """By validator and type: what the shipped replica has made since such a message left."""
+        """By validator and type: the messages that the shipped code has produced since the variant
+        last sent one of that type."""
         self._last_us: Final[dict[str, int]] = {}
         """When each validator last had an event, and so a chance to clear its omissions."""
         self._harm: Final = Harm(cluster)
@@ -121,12 +125,14 @@ class Overrides(Rules):
                 unsent.clear()
         # A crash loses what was put aside, and a validator that may not vote has no duties.
         if isinstance(event, Boot) or not core.may.vote:
-            self._omissions = {key: each for key, each in self._omissions.items() if key[0] != node}
+            self._omissions = {
+                key: omission for key, omission in self._omissions.items() if key[0] != node
+            }
 
     def _note_made(
         self, record: VariantHandled, core: Core, step: Event | Effect, message: Message
     ) -> None:
-        """A message that the shipped replica has made counts as omitted until it leaves."""
+        """Count a message that the shipped code has produced as omitted, until it is sent."""
         self._unsent[record.node, message.TYPE].append(message)
         self._note_omitted(record, core, SEND, message)
         omission = self._omissions.get((record.node, SEND, message.TYPE))
@@ -144,7 +150,7 @@ class Overrides(Rules):
         self, record: VariantHandled, core: Core, duty: str, message: Message
     ) -> None:
         node, key = record.node, (record.node, duty, message.TYPE)
-        if _place(message) <= self._passed[key]:  # it may be a duplicate
+        if _position(message) <= self._passed[key]:  # it may be a duplicate
             return
         if key not in self._omissions:
             what, height = duty.format(one(message.TYPE)), self._cluster.validators[node].height
@@ -154,7 +160,7 @@ class Overrides(Rules):
 
     def _note_passed(self, node: str, duty: str, message: Message) -> None:
         key = node, duty, message.TYPE
-        self._passed[key] = max(self._passed[key], _place(message))
+        self._passed[key] = max(self._passed[key], _position(message))
         self._omissions.pop(key, None)
 
     def _is_genuine(self, core: Core, message: Message) -> bool:
@@ -167,7 +173,7 @@ class Overrides(Rules):
         protocol, (view, sequence) = self._context.protocol, message.slot()
         is_next, is_leader = sequence == core.executed + 1, core.leader == core.id
         if isinstance(message, Vote) and not is_leader:  # it is early until its proposal is known
-            is_next &= _place(message) <= self._passed[core.id, TAKE, protocol.proposal.TYPE]
+            is_next &= _position(message) <= self._passed[core.id, TAKE, protocol.proposal.TYPE]
         if isinstance(message, Proposal | Vote):
             return is_next and view == core.view and core.active
         if isinstance(message, protocol.changes):
@@ -188,6 +194,6 @@ def _own_message(node: str, step: Event | Effect) -> Message | None:
     return None
 
 
-def _place(message: Message) -> tuple[int, ...]:
-    """Orders the messages of one type by epoch, sequence and view."""
+def _position(message: Message) -> tuple[int, ...]:
+    """A key that orders the messages of one type: (epoch, sequence, view)."""
     return message.epoch, *reversed(message.slot())

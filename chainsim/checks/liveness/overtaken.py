@@ -1,14 +1,16 @@
 """Finds a primary that stays although it leaves out a client's oldest request (PBFT rule 18).
 
-The progress bound allows for failed leaders and for catching up. Neither excuses a view in which a
-live quorum keeps executing the client's later requests. The client sends its oldest request to all
-validators, and each backup that gets it must leave the view one time-out later. So the request must
-be ordered, or a member of the quorum must leave the view, within
+A request is *overtaken* when a block contains a later request of the same client. The general
+liveness deadline allows for failed leaders and for catching up, but neither excuses a working
+quorum that keeps overtaking a request. The client sends its oldest request to all validators, and
+each backup that gets it must leave the view one time-out later. So the request must be ordered, or
+a member of the quorum must leave the view, within
 
     one client retry + (2 + extensions) time-outs + the delays of messages
 
-The second time-out is a margin. A request is judged whenever a later one overtakes it, and only if
-it surely found room in the pools and no message was lost at random.
+The second time-out is a margin. A busy primary gets one extension for each ``CROWD`` clients that
+it serves meanwhile. A request is judged whenever a later one overtakes it, and only if it surely
+found room in the validators' request pools and no message was lost at random.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ class Overtaken(NamedTuple):
 
 
 class OvertakenRequests(Rules):
-    """Requires that a request which later ones overtake is served, or costs a view, in time."""
+    """Requires that an overtaken request is ordered, or causes a view change, in time."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
@@ -52,10 +54,10 @@ class OvertakenRequests(Rules):
             lowest[request.sender] = min(request.number, lowest.get(request.sender, request.number))
         requests = self._cluster.requests
         for client, oldest, since_us in requests.oldest():
-            served = lowest.get(self._context.clients[client])
-            if served is None:
+            lowest_in_block = lowest.get(self._context.clients[client])
+            if lowest_in_block is None:
                 continue
-            if served <= oldest or requests.is_ordered(client, oldest):
+            if lowest_in_block <= oldest or requests.is_ordered(client, oldest):
                 self._overtaken.pop(client, None)  # the backups start a new deadline
                 continue
             overtaken = self._overtaken.get(client)
@@ -65,12 +67,13 @@ class OvertakenRequests(Rules):
                 self._judge(record, client, overtaken, since_us)
 
     def _has_room(self, client: NodeId, number: int) -> bool:
-        """Whether no pool can have refused the request; one that does starts no timer for it."""
+        """Whether every validator's pool surely had room for the request. A validator that refuses
+        a request starts no timer for it."""
         context, limits = self._context, self._context.parameters.limits
         parties = context.clients if context.genesis is None else context.genesis.parties
-        later = max(self._cluster.requests.sent[client]) - number
-        is_shared = len(parties) * limits.pool_per_client > limits.pool_total
-        return later < limits.pool_per_client and not is_shared
+        later_requests = max(self._cluster.requests.sent[client]) - number
+        can_pool_fill = len(parties) * limits.pool_per_client > limits.pool_total
+        return later_requests < limits.pool_per_client and not can_pool_fill
 
     def _judge(self, record: Executed, client: NodeId, request: Overtaken, since_us: int) -> None:
         cluster = self._cluster
@@ -90,12 +93,12 @@ class OvertakenRequests(Rules):
                 self._first.setdefault(client, finding)
 
     def _ready_us(self, client: NodeId, request: Overtaken, quorum: Quorum) -> int | None:
-        """Since when the client can reach the quorum, and nothing has restarted or suspended its
-        members' deadlines for the request; None if that is not so now."""
+        """The time since which the client can reach the quorum, and nothing has restarted or
+        suspended the members' timers for the request; None if that is not so now."""
         cluster = self._cluster
         if not all(map(cluster.has_reliable_timers, (client, *quorum.members))):
             return None
-        # An entry node outside the quorum need have no deadline of its own.
+        # The client may send through entry nodes. One outside the quorum may run no timer.
         if not quorum.members.issuperset(cluster.requests.entry_nodes.get(client, ())):
             return None
         times_us = [cluster.connectivity.connected_since(client, quorum)]

@@ -7,6 +7,10 @@ not vote in earlier views (rule 12). A leader that signs two conflicting NEW-VIE
 validator from voting in that view.
 """
 
+# That time limit is the *rejoin bound*, and a member that misses it is *absent*. A *chance* is a
+# block for which every member could have voted. The *status interval* is the period of the STATUS
+# heartbeat, which makes peers resend lost messages.
+
 from __future__ import annotations
 
 from collections import deque
@@ -31,7 +35,7 @@ from consensus.types import NodeId, Sequence, View
 
 NEW_VIEW: Final = NewView.TYPE
 MISSED_BLOCKS: Final = 4
-"""Consecutive blocks without its vote that make a member absent. One vote may simply be late."""
+"""How many blocks in a row a member must miss to count as absent. One vote may simply be late."""
 
 
 class Participation(ClusterCheck):
@@ -49,7 +53,7 @@ class Participation(ClusterCheck):
             # A fixed round 0 can be too short for a distant member, which then only asks to leave.
             self.names += context.protocol.moves
         self._voted: dict[NodeId, tuple[Sequence, int]] = {}
-        """Height and time of each member's highest deciding vote."""
+        """Height and time of each member's highest vote of the final phase, such as COMMIT."""
         self._missed: dict[NodeId, tuple[Sequence, int]] = {}
         """Height and time of the first block that was decided after each member's last vote."""
         self._chances: deque[int] = deque([-1] * MISSED_BLOCKS, MISSED_BLOCKS)
@@ -67,7 +71,7 @@ class Participation(ClusterCheck):
         self._absent: dict[NodeId, tuple[Deadline, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
-        """The first block that each member missed in its last silence beyond the rejoin bound."""
+        """For each member, the first block that it missed in its last overdue silence."""
         self._trailing: dict[NodeId, str] = {}
         """The members that trailed the latest block by longer than a fast network allows, each
         with any known cause. Slow links or hardware extend the bound, so this is no violation."""
@@ -80,7 +84,7 @@ class Participation(ClusterCheck):
         self._diagnosis.listen(recorder)
 
     def _on_turn(self, node: NodeId) -> None:
-        """A Byzantine validator need not vote. An absence that was overdue before then stands."""
+        """Excuse a validator that has turned Byzantine, unless it was absent before then."""
         self._trailing.pop(node, None)
         if node not in self._absent:
             self._missed.pop(node, None)
@@ -121,8 +125,9 @@ class Participation(ClusterCheck):
     def _on_block(self, record: Executed) -> None:
         height, now_us = record.sequence, record.at_us
         committee = self.cluster.connectivity.committee
-        for node in [it for it in self._missed if it not in committee and it not in self._absent]:
-            del self._missed[node]
+        for node in list(self._missed):
+            if node not in committee and node not in self._absent:
+                del self._missed[node]
         if committee.n == 1:  # a sole member decides by its own vote, and sends it to no one
             self._voted[record.node] = height, now_us
         is_chance = self._was_offered_to_all(record)
@@ -144,15 +149,20 @@ class Participation(ClusterCheck):
                 if absence is not None and absence.due_us < now_us:
                     self._first_missed[node] = first
                     if absence.since_us <= self._chances[0]:
-                        seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, now_us))
-                        self._absent[node] = absence, self._voted.get(node, (0, 0))[0], seen
+                        observation = self._diagnosis.observe(
+                            Wait(node, 0, absence.since_us, now_us)
+                        )
+                        self._absent[node] = absence, self._voted.get(node, (0, 0))[0], observation
 
     def _note_trailing(self, now_us: int, latest_us: int) -> None:
-        """Record the validators that could have fetched their next block before ``latest_us``."""
+        """Record the lagging validators that could have fetched their next block before
+        ``latest_us``."""
         cluster, before, self._trailing = self.cluster, self._trailing, {}
         for node in self._missed:
             since_us = cluster.block_us.get(cluster.validators[node].height + 1, now_us)
-            able_us = self._able_since(node, with_leader=False) if since_us < latest_us else None
+            able_us = (
+                self._connected_since(node, with_leader=False) if since_us < latest_us else None
+            )
             if able_us is not None and able_us < latest_us:
                 wait = Wait(node, 0, max(since_us, able_us), now_us)
                 known = before.get(node)
@@ -165,8 +175,8 @@ class Participation(ClusterCheck):
         return ""
 
     def result(self) -> CheckResult:
-        found = super().result()
-        return replace(found, doubt=self._doubt()) if found.ok else found
+        result = super().result()
+        return replace(result, doubt=self._doubt()) if result.ok else result
 
     def _was_offered_to_all(self, record: Executed) -> bool:
         """Whether all validators were offered the block; a Byzantine proposer may skip some."""
@@ -191,20 +201,20 @@ class Participation(ClusterCheck):
         state = self.cluster.validators[node]
         return state.epoch, 0 if self.context.protocol.rounds else state.view
 
-    def _able_since(self, node: NodeId, *, with_leader: bool) -> int | None:
-        """Since when the member has been connected to a live quorum; None if it isn't.
-        ``with_leader``: the quorum must also contain the current primary."""
+    def _connected_since(self, node: NodeId, *, with_leader: bool) -> int | None:
+        """The time since which a member has been connected to a live (honest and unimpaired)
+        quorum, or None. If ``with_leader``, the quorum must contain the current primary."""
         connectivity = self.cluster.connectivity
         if with_leader and not self.context.protocol.rounds:
             quorum = self.cluster.shared_quorum(node, *self._newest)
             return None if quorum is None else quorum.since_us
-        times = (connectivity.connected_since(node, it) for it in connectivity.quorums())
+        times = (connectivity.connected_since(node, quorum) for quorum in connectivity.quorums())
         return min((at_us for at_us in times if at_us is not None), default=None)
 
     def _absence(self, node: NodeId, since_us: int, *, with_leader: bool) -> Deadline | None:
         """The period within which a silent validator must take part again; None if it is cut off or
         in a later view than the others."""
-        able_us = self._able_since(node, with_leader=with_leader)
+        able_us = self._connected_since(node, with_leader=with_leader)
         if able_us is None or self._view_of(node) > self._newest:
             return None
         cluster, start_us = self.cluster, max(since_us, able_us, self._newest_us)
@@ -215,9 +225,11 @@ class Participation(ClusterCheck):
 
     def _behind(self, nodes: Mapping[NodeId, NodeStatus]) -> Iterator[tuple[NodeId, Deadline]]:
         """Validators in a state transfer or an old view, each with its deadline to catch up."""
-        members = {it: nodes[it] for it in self._members() if it in nodes and nodes[it].up}
-        newest = max(((it.epoch, it.view) for it in members.values() if it.active), default=(0, 0))
+        members = {id_: nodes[id_] for id_ in self._members() if id_ in nodes and nodes[id_].up}
+        views = ((status.epoch, status.view) for status in members.values() if status.active)
+        newest = max(views, default=(0, 0))
         primary = self.context.protocol.turn_of(self.cluster.connectivity.committee, newest[1])
+        # A view with two conflicting NEW-VIEWs may be impossible to enter.
         is_open = len(self._opened.get((*newest, primary), ())) < 2
         for node, status in members.items():
             is_old = is_open and (status.epoch, status.view, status.active) < (*newest, True)
@@ -233,7 +245,8 @@ class Participation(ClusterCheck):
         cluster = self.cluster
         for node, absence in self._behind(end.nodes):
             # A correct member needs a moment to hear of a view, or longer if it was away when the
-            # view began. ``settle()`` doesn't wait for that, so it counts only after its chance.
+            # view began. The test kit's ``settle()`` waits for the events that are yielded here,
+            # and should not wait for a member that has had no chance yet.
             was_passed_by = absence.since_us == self._newest_us < cluster.block_us[cluster.top]
             had_chance = was_passed_by or absence.since_us + cluster.bounds.repair_us < end.at_us
             if had_chance and end.at_us <= absence.due_us:
@@ -245,21 +258,21 @@ class Participation(ClusterCheck):
             self._judge_end(end)
 
     def _judge_end(self, end: RunEnd) -> None:
-        for node, (absence, voted, seen) in self._absent.items():
+        for node, (absence, voted, observation) in self._absent.items():
             what = f"voted for no block above height {voted}"
             if node not in self._missed:
                 what += "; it voted again later"
-            elif seen.height < self.cluster.validators[node].height == self.cluster.top:
+            elif observation.height < self.cluster.validators[node].height == self.cluster.top:
                 what += "; it caught up later"
-            self._report(node, what, absence, seen, Failure.MUTE)
+            self._report(node, what, absence, observation, Failure.MUTE)
         for node, absence in self._behind(end.nodes):
             if absence.due_us < end.at_us and node not in self._absent:
-                seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, end.at_us))
+                observation = self._diagnosis.observe(Wait(node, 0, absence.since_us, end.at_us))
                 what, category = "did not finish its state transfer", Failure.MUTE
                 if not end.nodes[node].fetching:
                     what = self.say("did not enter view {}", self._newest[1])
                     category = Failure.OLD_VIEW
-                self._report(node, what, absence, seen, category)
+                self._report(node, what, absence, observation, category)
         self.findings.sort(key=lambda finding: finding.at_us)
 
     def _report(
@@ -274,7 +287,7 @@ class Participation(ClusterCheck):
         for node, cause in self._halted.items():
             yield f"{node} never votes again: {cause}"
         for node in self._members():
-            if self._able_since(node, with_leader=True) is None:
+            if self._connected_since(node, with_leader=True) is None:
                 yield self.say("a fault affects {} or its primary", node)
             elif self._view_of(node) > self._newest:
                 _, view = self._view_of(node)
@@ -285,7 +298,7 @@ class Participation(ClusterCheck):
         return {
             node: able_us
             for node in self._members()
-            if (able_us := self._able_since(node, with_leader=True)) is not None
+            if (able_us := self._connected_since(node, with_leader=True)) is not None
             and self._view_of(node) <= self._newest
         }
 

@@ -1,4 +1,8 @@
-"""Tracks the work for which a validator may legitimately time out its primary."""
+"""Tracks the work for which a validator may legitimately time out its primary.
+
+The check ``no-needless-view-change`` asks this module whether a validator whose timer expired was
+really waiting for something. ``requests.py`` tracks the requests of honest clients.
+"""
 
 from __future__ import annotations
 
@@ -32,16 +36,19 @@ class PendingWork:
         """When a request of each Byzantine client was last executed."""
         parties = () if context.genesis is None else context.genesis.parties
         self._keys: Final = {party.id: party.public_key for party in parties}
-        """The only key that a party's Byzantine client has."""
+        """Each party's public key at genesis, which is the only key that its Byzantine client
+        has."""
         self._validators: Final = context.committee.ids
         self._locked_out: dict[NodeId, bool] = {}
-        """By client: whether others have replaced that key."""
+        """For each client, whether a KEY_RECOVER transaction has replaced its key from genesis."""
         self._accepted: dict[NodeId, Sequence] = {}
         """The highest slot for which a validator accepted requests in its view."""
         self._changing = False
+        """Whether a change of the validator set has been ordered, and the epoch has not ended."""
         self._may_recur = False
         """Whether a refused request left its number unused, so a late copy may still execute."""
         self._senders: set[NodeId] = set()
+        """The Byzantine clients that have sent a request."""
 
     @property
     def clients(self) -> int:
@@ -82,8 +89,11 @@ class PendingWork:
                 self._changing = True
 
     def waits(self, node: NodeId, until_us: int, *, served: bool) -> bool:
-        """Whether a validator has unfinished work that arrived by ``until_us``. If ``served``, the
-        primary is known to work, so leftover Byzantine requests are ignored as invalid."""
+        """Whether a validator has unfinished work that arrived by ``until_us``.
+
+        ``served`` says that the primary is known to work. Byzantine requests that it has left out
+        are then taken to be invalid, and don't count.
+        """
         height = self._cluster.validators[node].height
         oldest_us = self._cluster.requests.unordered_since()
         return (
@@ -97,7 +107,7 @@ class PendingWork:
     def has_backlog(self, since_us: int) -> bool:
         """Whether a Byzantine client has a request pending since ``since_us`` while others of its
         requests executed. That can make a backup time out a primary that is merely busy."""
-        return any(self._served_us.get(it, -1) > since_us for it in self._waiting(since_us))
+        return any(self._served_us.get(client, -1) > since_us for client in self._waiting(since_us))
 
     def _waiting(self, until_us: int) -> Iterator[NodeId]:
         """Yield the Byzantine clients with a still executable request sent by ``until_us``."""

@@ -1,4 +1,10 @@
-"""Selects the progress bound, the rules and the diagnosis that apply to a protocol."""
+"""Selects the progress bound, the rules and the diagnosis that apply to a protocol.
+
+The *progress bound* is the time within which a working quorum must serve a request. The *rules*
+find validators that break the protocol, and the *diagnosis* explains a missed deadline. ``VIEWS``
+is for any protocol whose leader stays until a view change, and ``ROUNDS`` for any whose proposer
+changes with each block. ``PBFT`` and ``QBFT`` add the rules of those two protocols.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +42,7 @@ class Profile(NamedTuple):
     bound: type[ProgressBound]
     rules: tuple[type[Rules], ...]
     changes: type[ChangeRules] | None
-    """None if the valid causes of a view change are unknown."""
+    """Judges why validators leave a view; None if the protocol's valid causes are unknown."""
     causes: type[Causes]
     diagnosis: type[Diagnosis] = Diagnosis
 
@@ -65,7 +71,7 @@ def profile_of(protocol: Declaration) -> Profile:
     if protocol.rounds:
         profile = QBFT if protocol.qbft_rules else ROUNDS
     else:
-        profile = PBFT if protocol.specified else VIEWS
-    if protocol.opaque:
+        profile = PBFT if protocol.specified else VIEWS  # specified: it follows PBFT's rules
+    if protocol.opaque:  # the checks can't read its messages, as with Raft
         return profile._replace(rules=(), causes=OpaqueCauses, diagnosis=OpaqueDiagnosis)
     return profile

@@ -6,6 +6,11 @@ Timers follow the protocol's rules, and no validator omits a step that the proto
 interrupted run fails only if it has already missed a deadline or broken a rule.
 """
 
+# The *progress bound* is computed in ``progress_bound.py``. It runs while there is a *live quorum*:
+# enough honest, running validators that no fault impairs. A *laggard* is a validator that lacks a
+# decided block. A scenario can set a stricter limit on all waits with ``expect.within``.
+# ``Diagnosis`` adds the likely cause to each violation.
+
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -55,22 +60,28 @@ class Liveness(ClusterCheck):
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
         self._observers = ObserverProgress(cluster, self._bound)
-        self._rules = (*(it(cluster, self._bound) for it in profile.rules), self._observers)
+        self._rules = (*(rules(cluster, self._bound) for rules in profile.rules), self._observers)
         self._shortest_us = self.cluster.bounds.shortest_us
         self._next_due_us = 0
         """No deadline can pass before this time."""
         self._overdue: dict[tuple[NodeId, int], tuple[int, Deadline]] = {}
         """(client, request) or (validator, height) -> index of its finding, and its deadline."""
         self._slow: dict[tuple[NodeId, int], tuple[int, int, Observation]] = {}
-        """Waits longer than ``within``: (start, end, diagnosis). Validators have the number 0."""
+        """The waits that exceeded ``expect.within``: (node, request number) -> (start, end,
+        diagnosis). A validator's wait has the number 0."""
         self._late_since_us = -1
-        """A wait exceeds the advisory ``within`` if the last fault lies before this time."""
+        """If the last fault lies before this time, some wait has exceeded
+        ``expect.advisory.within``, a limit that only warns."""
         self._next_look_us = 0
         self._remark = ""
         """The cause of the requests that are open at the end without a verdict."""
-        self._timeout_us = self._flap_us = 0
+        self._timeout_us = 0
+        """The time-out that a change of leader would take at the end of the run."""
+        self._flap_us = 0
+        """When a link that keeps going up and down last changed; 0 without such a link."""
         self._end_us = 0
-        """The end of the run without its extra time, as in all figures; 0 until then."""
+        """When the measured part of the run ended, without the extra time that checks may ask for;
+        0 until then."""
         self.cluster.before_change.append(self._check_deadlines)
         self.cluster.before_result.append(self._on_result)
 
@@ -100,11 +111,11 @@ class Liveness(ClusterCheck):
             self._late_since_us = now_us - advised_us
         if self._exceeds_within(now_us - since_us):
             start_us = max(since_us, self.cluster.last_fault_us)
-            seen = self._diagnosis.observe(Wait(node, number, start_us, now_us), start_us)
+            observation = self._diagnosis.observe(Wait(node, number, start_us, now_us), start_us)
             self._slow[node, number] = (
                 since_us,
                 now_us,
-                seen._replace(category=Failure.LATE, height=0),
+                observation._replace(category=Failure.LATE, height=0),
             )
 
     def _exceeds_within(self, took_us: int) -> bool:
@@ -178,8 +189,8 @@ class Liveness(ClusterCheck):
                 how_long = f"longer than the bound of {seconds(missed.due_us - missed.since_us)}"
                 if self.cluster.is_beyond_f:
                     how_long = f"longer than {seconds(missed.due_us - missed.since_us)}"
-                seen = self._observe(node, number, missed, now_us)
-                self._report(Wait(node, number, *missed), how_long, seen)
+                observation = self._observe(node, number, missed, now_us)
+                self._report(Wait(node, number, *missed), how_long, observation)
 
     def _deadline_before(
         self, now_us: int, node: NodeId, number: int, since_us: int
@@ -194,7 +205,9 @@ class Liveness(ClusterCheck):
                 continue
             start_us = max(since_us, connected_us, available_us, cluster.entry_ready_us(node))
             # An operator can end any view, and so double the time-out that the bound rests on.
-            start_us = max((start_us, *(cluster.validators[it].asked_us for it in quorum.members)))
+            asked_us = (cluster.validators[member].asked_us for member in quorum.members)
+            start_us = max((start_us, *asked_us))
+            # Try the cheap lower limit first, and compute the real bound only once that has passed.
             due_us = start_us + cluster.bounds.shortest_us
             if due_us < now_us:
                 due_us = start_us + self._bound.progress_us(quorum, start_us, node)
@@ -241,11 +254,15 @@ class Liveness(ClusterCheck):
             and cluster.block_us[cluster.top] > cluster.last_fault_us + cluster.bounds.shortest_us
             and cluster.requests.count > 0
             and not (cluster.servable() or cluster.epochs.is_changing)
-            and not any(cluster.connectivity.is_reachable(it) for it, _, _ in cluster.laggards())
+            and not any(
+                cluster.connectivity.is_reachable(node) for node, _, _ in cluster.laggards()
+            )
         )
 
     def on_message_cap(self, until_us: int) -> bool:
-        return any(self._deadline_before(until_us, *it) for it in self.cluster.requests.oldest())
+        return any(
+            self._deadline_before(until_us, *wait) for wait in self.cluster.requests.oldest()
+        )
 
     def _is_waiting_in_vain(self) -> bool:
         """Whether a client waits although no message can arrive. The progress bound allows hours
@@ -258,12 +275,14 @@ class Liveness(ClusterCheck):
         since_us = max(cluster.requests.changed_us, cluster.last_fault_us)
         if now_us - since_us <= bounds.repair_us:
             return False
-        laggards = [it for it, _, _ in cluster.laggards() if cluster.connectivity.is_reachable(it)]
-        since_us = max((since_us, *(cluster.validators[node].height_us for node in laggards)))
-        since_us = max((since_us, *(cluster.validators[it].catching_up.step_us for it in laggards)))
+        is_reachable, states = cluster.connectivity.is_reachable, cluster.validators
+        laggards = [node for node, _, _ in cluster.laggards() if is_reachable(node)]
+        for node in laggards:
+            since_us = max(since_us, states[node].height_us, states[node].catching_up.step_us)
         if self.context.conduct.empty_block_us is not None:
             # Blocks appear without requests, so a validator may have begun to lag only now.
-            since_us = max((since_us, *(at for it, _, at in cluster.laggards() if it in laggards)))
+            starts_us = (at_us for node, _, at_us in cluster.laggards() if node in laggards)
+            since_us = max((since_us, *starts_us))
         waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
         if cluster.connectivity.may_decide() and not self._is_waiting_in_vain():
@@ -282,19 +301,23 @@ class Liveness(ClusterCheck):
         self._end_us = cluster.sealed_us or end.at_us
         self._check_deadlines(end.at_us)
         self._timeout_us = self._leader_change_us(end)
-        self._flap_us = max((it.last_change_us(end.at_us) for it in cluster.flapping), default=0)
+        self._flap_us = max(
+            (fault.last_change_us(end.at_us) for fault in cluster.flapping), default=0
+        )
         self._find_starvation(end.at_us)
         if not end.interrupted:  # a fault may yet end, and a wait with it
             self._check_final_state(end)
-        for it in [it for rules in self._rules for it in rules.at_end(end)]:
-            self.fail(it.at_us, it.node, it.height, it.text or it.what, it.category)
-        if not end.interrupted:  # the last fault, from which it counts, may be still to come
+        for finding in [finding for rules in self._rules for finding in rules.at_end(end)]:
+            what = finding.text or finding.what
+            self.fail(finding.at_us, finding.node, finding.height, what, finding.category)
+        # ``within`` counts from the last fault, which an interrupted run may not have reached.
+        if not end.interrupted:
             self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
         if self.findings and (stall := self.findings[0].stall):
             self.findings[0] = replace(self.findings[0], stall=self._diagnosis.with_facts(stall))
-        if end.concluded and not self.findings and (rest := cluster.servable()):
-            self._remark = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
+        if end.concluded and not self.findings and (unserved := cluster.servable()):
+            self._remark = self._diagnosis.observe(self._open_wait(*unserved[0], end)).cause.remark
 
     def _check_final_state(self, end: RunEnd) -> None:
         """Report a missing quorum or leader, and the validators and requests that wait for good."""
@@ -311,7 +334,9 @@ class Liveness(ClusterCheck):
         """The longest time-out that must expire before enough validators ask for a new leader."""
         committee = self.cluster.connectivity.committee
         group = self.cluster.connectivity.largest_group() & self.context.honest
-        timeouts = sorted(it.request_timeout_us for node, it in end.nodes.items() if node in group)
+        timeouts = sorted(
+            status.request_timeout_us for node, status in end.nodes.items() if node in group
+        )
         joins = self.context.conduct.joins_early
         return max(
             timeouts[: 1 + (committee.weak_quorum if joins else committee.quorum)], default=0
@@ -363,8 +388,8 @@ class Liveness(ClusterCheck):
         return available_us is not None and connectivity.is_reachable(node)
 
     def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
-        """The members of the last of ``quorums`` that are changing views, if they are enough to
-        complete the change: once f+1 validators leave a view, all follow (rule 19)."""
+        """The members of the last quorum in ``quorums`` that are changing views, if there are more
+        than f: once f+1 validators leave a view, all must follow (PBFT rule 19)."""
         connectivity = self.cluster.connectivity
         for quorum in quorums[-1:]:
             nodes = sorted(node for node in quorum.members if not end.nodes[node].active)
@@ -389,20 +414,20 @@ class Liveness(ClusterCheck):
             self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.MUTE)
 
     def _report_open_requests(self, end: RunEnd) -> None:
-        rest = [each for each in self.cluster.servable() if each not in self._overdue]
-        if rest:
-            wait = self._open_wait(*rest[0], end)
+        unserved = [request for request in self.cluster.servable() if request not in self._overdue]
+        if unserved:
+            wait = self._open_wait(*unserved[0], end)
             seen = self._diagnosis.observe(wait)
             if seen.cause.name == Failure.CLIENT_CUT_OFF and seen.category is not Failure.LIVELOCK:
                 seen = seen._replace(category=Failure.CLIENT_CUT_OFF)
-            others = f" (with {len(rest):,} requests open)" if rest[1:] else ""
+            others = f" (with {len(unserved):,} requests open)" if unserved[1:] else ""
             how_long = TO_THE_END + others
             if self.cluster.is_beyond_f and wait.since_us < self._end_us:
                 how_long = f"{long_duration(self._end_us - wait.since_us)}, {how_long},"
             self._report(wait, how_long, seen)
 
     def _open_wait(self, client: NodeId, number: int, end: RunEnd) -> Wait:
-        since_us = next((at for it, _, at in self.cluster.requests.oldest() if it == client), 0)
+        since_us = next((at for node, _, at in self.cluster.requests.oldest() if node == client), 0)
         is_overdue = any(node == client for node, _ in self._overdue)
         return Wait(client, number, since_us, end.at_us, is_overdue)
 
@@ -415,9 +440,13 @@ class Liveness(ClusterCheck):
         if self.context.advisory.within is not None and (is_late or not result.ok):
             result = replace(result, missed_advisory="within")
         notes = []
-        if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
+        if any(
+            finding.category == Failure.NO_QUORUM and not finding.node for finding in self.findings
+        ):
             notes.append("the run ends without a quorum")
-        elif any(it.category == Failure.NO_LEADER and not it.node for it in self.findings):
+        elif any(
+            finding.category == Failure.NO_LEADER and not finding.node for finding in self.findings
+        ):
             notes.append("the run ends without a leader")
         elif not result.judged and self.cluster.servable():
             notes.append(f"liveness is not judged: {result.detail}")
@@ -453,7 +482,7 @@ class Liveness(ClusterCheck):
         return self._diagnosis.lost_clients() or "no honest client submitted anything"
 
     def _waited(self) -> str:
-        """Words on the longest wait of the open requests; empty until the run has ended."""
+        """A phrase such as " after 2 min" for the longest open wait; empty until the run ends."""
         sent = self.cluster.requests.sent
         times_us = [sent[client][number] for client, number in self.cluster.servable() if number]
         if not times_us or self._end_us <= min(times_us):

@@ -1,4 +1,7 @@
-"""The time within which a live quorum must serve a client or a lagging validator.
+"""Computes the *progress bound* B, the deadline that the liveness check applies.
+
+B is the time within which a live quorum (honest, running and unimpaired by faults) must serve a
+client or a lagging validator:
 
     B = (2^(r+2) T + 4 status intervals + 2 client retries + 4 A) / (1-p)^4
 
@@ -7,13 +10,15 @@
 - T is the longest time-out that the protocol's rules allowed when the wait began, or the time that
   an honest leader needs if that is longer: at least eight steps. A *step* is the network latency
   plus the measured delay at CPU, link and disk.
+- The status interval is the period of the STATUS heartbeat, which makes peers resend lost messages.
 - A is one step of the client, plus the wait of requests for a validator's CPU.
-- p is the share of messages lost.
+- p is the share of messages lost. Ordering a request takes four messages in a row.
 
-The subclasses adapt B to each protocol. A requested view change starts B again.
+The subclasses adapt B to each protocol. A view change that an operator requests restarts the wait.
 
-Because the delays are measured, overload extends B, and fails only ``expect.within``. Queues that
-retransmissions fill after the last protocol step don't count, so they cannot hide a deadlock.
+Because the delays are measured, overload extends B, and can only violate a scenario's own limit
+``expect.within``. Queues that retransmissions fill after the last protocol step don't count, so
+they cannot hide a deadlock.
 """
 
 from __future__ import annotations
@@ -41,12 +46,13 @@ class ProgressBound:
         self._block_txs: Final = min(max_txs, context.block_room or max_txs)
         """The number of requests for which a block always has room."""
         self.min_batch: Final = min(self._block_txs, MIN_IN_FLIGHT)
-        """The size to which flow control may reduce a batch while blocks are slow (rule 7)."""
+        """The size to which flow control may reduce a batch while blocks are slow (PBFT rule 7)."""
 
     @property
     def blocks_per_turn(self) -> int:
         """The number of consecutive rounds of agreement needed to serve each client once."""
-        return max(1, -(-len(self._context.clients) // (self._block_txs * self._blocks_at_once())))
+        requests_per_round = self._block_txs * self._blocks_at_once()
+        return max(1, -(-len(self._context.clients) // requests_per_round))  # rounded up
 
     def progress_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
         """The time within which ``quorum`` must serve the nodes that have waited since
@@ -59,8 +65,11 @@ class ProgressBound:
         timeout_us = cluster.timeout_us(quorum, since_us)
         grace_us = timeout_us + bounds.repair_us
         validators = quorum.members.union(node for node in waiting if node not in context.clients)
+        # An entry node is a node through which a client sends its requests.
         entry_nodes = {
-            it for node in waiting for it in cluster.connectivity.honest_entry_nodes(node)
+            entry_node
+            for node in waiting
+            for entry_node in cluster.connectivity.honest_entry_nodes(node)
         }
         validators |= entry_nodes
         conditions = bounds.conditions(
@@ -68,16 +77,17 @@ class ProgressBound:
         )
         needed_us = bounds.needed_timeout_us(conditions, self.blocks_per_turn)
         timeout_us = self._grown_timeout_us(timeout_us, needed_us, since_us)
-        failed = self._failed_leaders(quorum, since_us)
+        doublings = self._failed_leaders(quorum, since_us)
         # Validators that reach the highest round by their own timers need one doubling more.
-        failed += not context.conduct.joins_early
+        doublings += not context.conduct.joins_early
         if not context.conduct.resends:
-            failed += 1  # the round in which the wait began may have lost its messages for good
+            doublings += 1  # the round in which the wait began may have lost its messages for good
             if conditions.delivery_ppm < PPM:  # and so may each later one
                 timeout_us = max(timeout_us, cluster.timeout_us(quorum, cluster.active_us))
-        bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, failed)
+        bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, doublings)
         bound_us *= self._heights(quorum, since_us)
-        if not entry_nodes <= quorum.members:  # such a node fetches the block once it is decided
+        if not entry_nodes <= quorum.members:
+            # An entry node outside the quorum must also fetch the block once it is decided.
             bound_us *= 2
         bound_us += conditions.with_loss(max(map(cluster.detour_us, waiting), default=0))
         by_us = max(since_us, cluster.executed_us) + grace_us
@@ -106,7 +116,8 @@ class ProgressBound:
 
 
 class PbftBound(ProgressBound):
-    """The bound under PBFT's rules 7 and 18."""
+    """PBFT's bound, with several blocks in flight (rule 7) and time-outs that a busy primary
+    extends (rule 18)."""
 
     def _blocks_at_once(self) -> int:
         parameters = self._context.parameters
@@ -136,12 +147,13 @@ class RoundBound(ProgressBound):
         """The number of blocks that a request may wait for: 1 if a block fits all clients."""
         cluster, blocks = self._cluster, self.blocks_per_turn
         if not cluster.bounds.is_timely(quorum.members, since_us - cluster.bounds.shortest_us):
-            blocks = -(-len(self._context.clients) // self.min_batch)
+            blocks = -(-len(self._context.clients) // self.min_batch)  # rounded up
         if blocks <= 1:
             return 1
         n = cluster.connectivity.committee.n
         is_idle = cluster.filled_us <= since_us < cluster.block_us.get(cluster.top - n, 0)
         if is_idle and self._context.conduct.max_build_us is not None:
             return 1  # each proposer had a turn, and no other request took the room
-        ahead = range(blocks * n)
-        return 1 + sum(cluster.block_us.get(cluster.top - back, 0) > since_us for back in ahead)
+        # Each block decided during the wait adds one, up to ``blocks`` turns of every proposer.
+        latest_heights = range(cluster.top, cluster.top - blocks * n, -1)
+        return 1 + sum(cluster.block_us.get(height, 0) > since_us for height in latest_heights)

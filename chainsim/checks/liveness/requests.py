@@ -1,4 +1,9 @@
-"""Tracks the requests of honest clients from submission to their result."""
+"""Tracks the requests of honest clients from submission to their result, for the liveness checks.
+
+A request is first *offered* to its client by the scenario. The client then *submits* it under a
+number, a block *orders* it, and it is *closed* when the client has a result or gives up. Each
+client acts for one party (a bank, say), and may send through *entry nodes* that relay for it.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +25,14 @@ class OpenRequests:
     ) -> None:
         self._parties: Final = parties
         self.entry_nodes: Final = ChainMap({}, entry_nodes)
-        """The entry nodes on which each client's wait depends. Only its oldest open request has a
-        deadline, so a node of that request's own takes the place of the party's."""
+        """The entry nodes on which each client's wait depends. These are the party's usual ones,
+        unless its oldest open request, the only one with a deadline, names another."""
         self.via: Final[dict[tuple[NodeId, int], NodeId]] = {}
-        """The entry node of each open request that has its own, by client and number."""
+        """(client, request number) -> entry node, for the open requests that name one."""
         self.sent: Final[dict[NodeId, dict[int, int]]] = {}
         """For each waiting client: request number -> time of submission, the oldest first."""
         self._unsent: Counter[NodeId] = Counter()
+        """How many requests each client has been offered and has not submitted yet."""
         self._oldest_since: dict[NodeId, int] = {}
         self._unordered: dict[tuple[str, int], Submitted] = {}
         self._served_us: dict[str, int] = {}
@@ -35,8 +41,10 @@ class OpenRequests:
         self.changed_us = 0
         """When a client last began to wait, or a request was last executed or answered."""
         self.finals = 0
+        """The number of requests that have become final."""
         self.excess_copies = 0
-        """The requests in blocks that no client was waiting to have ordered, less the others."""
+        """The number of ordered requests that no client was waiting for, minus the number of
+        awaited ones. It is positive if blocks mostly repeat earlier requests."""
 
     def offered(self, record: Offered) -> None:
         if record.node in self._parties:
@@ -57,23 +65,24 @@ class OpenRequests:
                 self._follow_oldest(client)
 
     def _follow_oldest(self, client: NodeId) -> None:
+        """Set the client's entry nodes to those of its oldest open request."""
         if via := self.via.get((client, next(iter(self.sent.get(client, ())), 0))):
             self.entry_nodes[client] = (via,)
         else:
-            self.entry_nodes.pop(client, None)  # this leaves the party's own
+            self.entry_nodes.pop(client, None)  # the ChainMap falls back to the party's usual ones
 
     def ordered(self, at_us: int, batch: Batch) -> None:
         for request in batch.requests:
             self._served_us[request.sender] = at_us
-            known = self._unordered.get((request.sender, request.number))
-            self.excess_copies += 1 if known is None else -1
-            if known is not None and known.digest == request.digest:  # not a forgery
+            awaited = self._unordered.get((request.sender, request.number))
+            self.excess_copies += 1 if awaited is None else -1
+            if awaited is not None and awaited.digest == request.digest:  # not a forgery
                 del self._unordered[request.sender, request.number]
                 self.ordered_us = self.changed_us = at_us
 
     def closed(self, record: Finality | Refused) -> None:
         client, requests = record.node, self.sent.get(record.node, {})
-        if not record.number:
+        if not record.number:  # the request was refused before it was sent
             self._unsent[client] = max(0, self._unsent[client] - 1)
         if record.number not in requests:
             return
@@ -96,10 +105,11 @@ class OpenRequests:
         return self._unsent.total() + sum(map(len, self.sent.values()))
 
     def served_since(self, since_us: int) -> int:
+        """The number of senders that have had a request ordered since ``since_us``."""
         return sum(at_us >= since_us for at_us in self._served_us.values())
 
     def waiting_clients(self) -> set[NodeId]:
-        return {*self.sent, *+self._unsent}
+        return {*self.sent, *+self._unsent}  # the unary plus drops counts of zero
 
     def unordered_since(self, skip: Callable[[NodeId, int], bool] | None = None) -> int | None:
         """The submission time of the oldest request that no block contains. ``skip`` leaves

@@ -1,4 +1,9 @@
-"""The causes for which an honest validator may leave a round (QBFT rules 10 and 11)."""
+"""Judges whether an honest QBFT validator had a valid cause to leave a round (rules 10 and 11).
+
+A validator may leave if enough others have left, or if its round timer ran its full length while
+work was waiting. The check ``no-needless-view-change`` calls ``RoundChanges.objection`` for each
+round change. The code says "view" for a round, because it shares its records with PBFT.
+"""
 
 from __future__ import annotations
 
@@ -34,8 +39,9 @@ class RoundChanges(ChangeRules):
         self._absent: frozenset[NodeId] = frozenset()
         """The members that the chain passed over at their last turn as proposer."""
         self._skippable: Final[dict[Sequence, tuple[NodeId, frozenset[NodeId]]]] = {}
-        """``_proposer`` and ``_absent`` before the next height, and before each earlier one at
-        which a change of the validators was pending."""
+        """Height -> the values of ``_proposer`` and ``_absent`` just before it, for ``_may_skip``.
+        It holds the next height, and each earlier one at which a change of the validators was
+        pending."""
         cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
@@ -65,16 +71,17 @@ class RoundChanges(ChangeRules):
     def objection(self, record: Reached, last: Record | None) -> Words:
         node, height = record.node, record.sequence + 1
         left_for = self._left_for.setdefault(height, {})
-        others = sum(id_ != node and view >= record.view for id_, view in left_for.items())
+        others_left = sum(id_ != node and view >= record.view for id_, view in left_for.items())
         is_first = not left_for
         left_for[node] = max(record.view, left_for.get(node, 0))
         committee = self._cluster.epochs.at(height)
+        # Byzantine validators may have asked for any round, so they always count as having left.
         byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
-        is_early = self._context.conduct.joins_early
-        if others + byzantine >= (committee.weak_quorum if is_early else committee.quorum):
+        joins_early = self._context.conduct.joins_early
+        if others_left + byzantine >= (committee.weak_quorum if joins_early else committee.quorum):
             return ""
         if not isinstance(last, TimerExpired) or last.key != ROUND_TIMER:
-            needed = "f+1" if is_early else "a quorum of"
+            needed = "f+1" if joins_early else "a quorum of"
             return f"its round timer hadn't expired, and fewer than {needed} others had left"
         waits = self._pending.waits(node, last.at_us, served=False)
         waits = waits or self._is_empty_block_due(last.at_us, record.view)
@@ -87,8 +94,8 @@ class RoundChanges(ChangeRules):
         )
 
     def _may_skip(self, height: Sequence, view: View) -> bool:
-        """Whether a round needs no time: a change of the validators is pending, and the round's
-        proposer missed its last turn (QBFT rule 17)."""
+        """Whether a round may be left at once: a change of the validators is pending, and the
+        round's proposer missed its last turn (QBFT rule 17)."""
         cluster, context = self._cluster, self._context
         if height not in self._skippable or not context.conduct.adapts_timeout:
             return False
@@ -107,7 +114,8 @@ class RoundChanges(ChangeRules):
         return view > 1 or at_us >= due_us or not context.lossless
 
     def _early_timer(self, timer: TimerExpired, view: View) -> Words:
-        """Describe a timer that expired before round ``view - 1`` had lasted its time-out."""
+        """Describe a timer that expired before round ``view - 1`` had lasted its time-out; return
+        "" if it was on time."""
         state = self._cluster.validators[timer.node]
         first_us = self._context.parameters.request_timeout_us
         timeout_us = self._context.conduct.timeout_us(first_us, min(view - 1, MAX_DOUBLINGS))
@@ -141,7 +149,9 @@ class RoundChanges(ChangeRules):
                 and quorum.hops == 1
                 and quorum.since_us <= since_us
                 and cluster.last_fault_us <= since_us
-                and all(it.height == cluster.top and it.height_us <= ready_us for it in states)
+                and all(
+                    state.height == cluster.top and state.height_us <= ready_us for state in states
+                )
                 and bounds.is_timely(members, since_us)
             ):
                 return Text(SERVED, leader, moment(self._context.clock, since_us))

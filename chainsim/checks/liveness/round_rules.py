@@ -1,6 +1,9 @@
-"""Conformance of QBFT's round-0 time-out (rule 10) and of its request forwarding (rule 3).
+"""Checks two rules of QBFT that only affect speed, as part of the liveness check.
 
-Breaking either rule slows the chain without stopping it, so no progress bound would show it.
+- Rule 10: the time-out of round 0 adapts to the time that the last block took.
+- Rule 3: after round 0, a validator forwards a request to all members, so that all start timers.
+
+Breaking either rule slows the chain without stopping it, so no deadline for progress would show it.
 """
 
 from __future__ import annotations
@@ -31,7 +34,8 @@ class RoundRules(Rules):
         """The highest height that any validator has prepared, and when the first one did."""
         self._accepted: Final[dict[NodeId, Reached]] = {}
         self._timed: Final[dict[NodeId, tuple[Reached, Reached]]] = {}
-        """When each validator accepted and decided the last block that it surely timed."""
+        """Each validator's records of accepting and of deciding the last block whose duration it
+        certainly measured."""
 
     def listen(self, recorder: Recorder) -> None:
         if self._context.lossless:
@@ -70,6 +74,7 @@ class RoundRules(Rules):
         """Compare the time-out of round 0 with the time that the validator's last block took."""
         cluster, parameters = self._cluster, self._context.parameters
         accepted, decided = self._timed[node]
+        # The trace's times can differ from the validator's own measurement by up to ``error_us``.
         error_us = cluster.bounds.record_lag_us(node, accepted.at_us - cluster.bounds.timeout_us)
         if (
             (status.executed, status.view) != (decided.sequence, 0)
@@ -80,6 +85,9 @@ class RoundRules(Rules):
             return
         base_us, interval_us = parameters.request_timeout_us, parameters.block_interval_us
         took_us = decided.at_us - accepted.at_us
+        # Rule 10 allows for a block interval and ``STEPS`` times the last block's duration. One
+        # block at most doubles the time-out, so the lower limit is capped at twice the configured
+        # one.
         needed_us = interval_us + STEPS * took_us
         low_us = interval_us + max(base_us, min(needed_us - STEPS * error_us, 2 * base_us))
         high_us = interval_us + max(base_us, needed_us + STEPS * error_us)

@@ -1,4 +1,9 @@
-"""Base classes of the protocol rules that liveness checks apply, and the replicas' invariants."""
+"""Base classes for the parts of the liveness checks that each test a few rules of a protocol.
+
+A subclass of ``Rules`` subscribes to records of the run's trace, and returns its violations
+(``Finding``) at the end. ``profiles.py`` lists the subclasses that apply to each protocol. This
+module also has the simplest one, ``Invariants``.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ class Rules:
         return self._first.values()
 
     def pending(self, end: RunEnd) -> Iterable[Pending]:
-        """The events that must still occur, or else ``at_end`` will report a violation later."""
+        """The events that must still occur; without them, a longer run would have a violation."""
         return ()
 
     def harmless(self) -> Iterable[Finding]:
@@ -58,8 +63,10 @@ class ChangeRules(Rules):
         """Free the state kept for block heights up to ``last``."""
 
     def _is_early(self, timer: TimerExpired, start_us: int, timeout_us: int) -> bool:
-        """Whether a reliable timer expired less than ``timeout_us`` after ``start_us``."""
+        """Whether a timer expired less than ``timeout_us`` after ``start_us``, although no fault of
+        the node or its clock could explain that."""
         cluster, node = self._cluster, timer.node
+        # The trace may have recorded the start later than the node set its timer.
         earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
         return (
             timer.at_us < earliest_us + timeout_us

@@ -1,15 +1,16 @@
-"""The conditions under which every correct consensus protocol must make progress.
+"""Decides when a cluster is *stable*, so that every correct consensus protocol must make progress.
 
-They assume nothing about elections or timers, so they are stricter than a live quorum:
+``opaque_progress.py`` uses this for protocols whose messages the checks can't read, such as Raft.
+The conditions assume nothing about elections or timers, so they are stricter than those for PBFT:
 
-- A quorum of honest validators runs at normal speed, with clear links between any two.
+- A quorum of honest validators runs at normal speed, with unimpaired links between any two.
 - Every other validator is stopped or can't send to that quorum, except for as many as may be
   Byzantine. A half-connected or slow one can depose every Raft leader without PreVote, or remain a
   useless leader without CheckQuorum (Howard and Abraham, "Raft does not Guarantee Liveness in the
   face of Network Faults", 2020).
 - No clock of a running validator drifts.
 
-Delay and loss are no condition: they extend the bound.
+Delay and loss don't make a cluster unstable. They only extend the time allowed for progress.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from scenarios.faults.clock import CLOCK_FAULTS
 
 
 class Stability:
-    """Tracks since when nothing has changed, and whether the cluster must make progress."""
+    """Tracks the last change to a process, link or clock, and whether progress is required."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self._connectivity: Final = cluster.connectivity
@@ -36,11 +37,12 @@ class Stability:
         self.latency_us = 0
         """The latency that faults now impose on the worst usable link; 0 without such a fault."""
         self.since_us = 0
-        """When the last change took place, and the messages that faults had delayed arrived."""
+        """The time of the last change, plus the time that delayed messages then needed to
+        arrive."""
 
     def on_record(self, record: NodeChanged | Hindered | FaultChanged) -> None:
         at_us = record.at_us
-        if isinstance(record, Hindered):
+        if isinstance(record, Hindered):  # the impairments of links or machines have changed
             at_us, self.latency_us = at_us + self.latency_us, record.latency_us
         elif isinstance(record, FaultChanged):
             if record.kind not in CLOCK_FAULTS:
@@ -50,7 +52,7 @@ class Stability:
         self.since_us = max(self.since_us, at_us)
 
     def quorum(self) -> Quorum:
-        """The validators that work together best; they may be too few."""
+        """A group of validators with unimpaired links between any two; it may be too small."""
         members = self._connectivity.clear_group()
         return Quorum(self.since_us, members, self._connectivity.committee.n - len(members))
 
@@ -64,11 +66,11 @@ class Stability:
         others = connectivity.interfering(members)
         if len(others) > connectivity.committee.max_byzantine:
             return f"{names(others)} may disrupt elections, being slow, faulty or half connected"
-        drifting = {it for nodes in self._drifting.values() for it in nodes} & {node, *members}
+        drifting = {id_ for nodes in self._drifting.values() for id_ in nodes} & {node, *members}
         if drifting:
             return f"the clock of {names(sorted(drifting))} drifts"
         is_linked = all(connectivity.is_clear(node, member) for member in members)
-        if node in self._entry_nodes:
+        if node in self._entry_nodes:  # a client that sends only through certain nodes
             entries = members.intersection(self._entry_nodes[node])
             is_linked = any(connectivity.is_clear(node, entry) for entry in entries)
         if not is_linked or not connectivity.is_healthy(node):

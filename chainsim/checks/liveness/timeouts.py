@@ -1,7 +1,12 @@
-"""The range of time-outs that the protocol's rules allow each validator (PBFT 20, QBFT 10).
+"""Tracks the range of time-outs that the protocol allows each validator (PBFT rule 20, QBFT rule
+10).
 
-Progress bounds use the upper end, so waiting on a correct timer is never a violation, however long
-it has grown. ``timer_rules`` compares the validators' real time-outs with both ends.
+A time-out doubles when it expires, and later falls back to a *floor*: the number of doublings that
+a block as slow as the last one needs. The trace doesn't show a validator's exact measurements, so
+the checks can only compute a lower and an upper limit.
+
+The deadlines of the liveness check use the upper limit, so waiting on a correct timer is never a
+violation, however long it has grown. ``timer_rules.py`` compares the real time-outs with both.
 """
 
 from __future__ import annotations
@@ -43,21 +48,25 @@ class TimeoutRange:
         self._low_floor = self._expiries = 0
         self._high_floor = self._floor(0)
         self._history = [(-1, self._longest_us())]
+        """(time, longest allowed time-out from then on), in order of time."""
         self._before_full: tuple[int, int] | None = None
-        """``high`` and the length of the history before a view was left with a full window."""
+        """The values of ``high`` and ``len(_history)`` before a view was left because the window of
+        sequence numbers was full; None unless that has happened since the window last moved."""
 
     def longest_at(self, at_us: int) -> int:
         """The longest time-out that the validator was allowed at that time."""
-        return self._history[bisect_right(self._history, at_us, key=lambda it: it[0]) - 1][1]
+        index = bisect_right(self._history, at_us, key=lambda entry: entry[0]) - 1
+        return self._history[index][1]
 
     def view_left(self, at_us: int, view: View, cause: str) -> None:
-        """Raise the allowed time-outs when the validator starts, not joins, a view change."""
-        known = cause_of(cause)
+        """Raise the allowed time-outs when the validator starts a view change. Joining one that
+        others have started raises nothing."""
+        known_cause = cause_of(cause)
         self.has_fallen_back = False
-        if known is not Cause.JOINED_VIEW_CHANGE:
+        if known_cause is not Cause.JOINED_VIEW_CHANGE:
             self._expiries += 1
             self.high = min(self.high + 1, MAX_DOUBLINGS)
-        if known is not None and known.is_timeout:
+        if known_cause is not None and known_cause.is_timeout:
             self.low = min(self.low + 1, self._low_floor)
         self._note(at_us)
 
@@ -85,8 +94,11 @@ class TimeoutRange:
             self._before_full = self.high, len(self._history)
 
     def window_moved(self, at_us: int) -> None:
-        """Take back the doublings of a full window. The validator shortens its running timers too,
-        so these doublings don't excuse a wait that began earlier either."""
+        """Undo the doublings that a full window caused, now that it has room again.
+
+        The validator shortens its running timers too, so the doublings also leave the history: they
+        don't excuse a wait that began earlier.
+        """
         if self._before_full is None:
             return
         high, length = self._before_full
@@ -101,6 +113,7 @@ class TimeoutRange:
         self.low = self._low_floor = 0
 
     def _floor(self, took_us: int) -> int:
+        """The fewest doublings that leave enough time for a block that took ``took_us``."""
         needed_us = self._parameters.block_interval_us + STEPS * took_us
         return (needed_us // self._shortest_us).bit_length()
 
@@ -110,6 +123,7 @@ class TimeoutRange:
         return self._conduct.timeout_us(first_us, self.high)
 
     def _note(self, at_us: int) -> None:
+        """Add the longest allowed time-out to the history, if it has changed."""
         if self._longest_us() != self._history[-1][1]:
             self._history.append((at_us, self._longest_us()))
 
@@ -118,6 +132,7 @@ class RoundTimeoutRange(TimeoutRange):
     """The time-outs that QBFT allows one validator: doubled each round, adapted at each height."""
 
     _first_us = 0
+    """The longest time-out that round 0 may have adapted to; 0 means the configured one."""
 
     def window_full(self) -> None:
         """Do nothing: the time-out follows from the round alone."""

@@ -1,4 +1,8 @@
-"""Conformance of timers: time-outs grow and fall back, views settle, and clients retransmit."""
+"""Checks that clients and validators use their timers as the protocol requires.
+
+These parts of the liveness check find clients that don't retransmit, validators that keep changing
+views on a healthy network, and time-outs that don't double after an expiry or don't fall back.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +29,7 @@ class ClientTimers(Rules):
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._sent_us: dict[tuple[NodeId, int], int] = {}
+        """(client, request number) -> when that open request was last sent."""
         cluster.before_result.append(self._on_result)
 
     def listen(self, recorder: Recorder) -> None:
@@ -39,11 +44,13 @@ class ClientTimers(Rules):
             self._sent_us[record.node, record.sequence] = record.at_us
 
     def _on_skip(self, record: Skipped) -> None:
-        """Account for skipped idle time, in which retransmissions leave no trace records."""
+        """Account for idle time that the simulator has jumped over, in which retransmissions leave
+        no trace records."""
         for client, number in self._sent_us:
-            if record.node in ("", client):
-                # A client's timer is skipped by whole turns through its entry nodes, so its last
-                # skipped retransmission can lie after the end of the skipped time.
+            if record.node in ("", client):  # "" stands for all nodes
+                # A client tries its entry nodes (those that relay its requests) in turn. The
+                # simulator skips whole turns, so the last skipped retransmission can lie after
+                # the end of the skipped time.
                 further_nodes = len(self._context.entry_nodes.get(client, ())[1:])
                 rest_of_turn_us = further_nodes * self._context.client_retry_us
                 self._sent_us[client, number] = record.at_us + rest_of_turn_us
@@ -81,7 +88,8 @@ class ClientTimers(Rules):
             self._first.setdefault(client, finding)
 
     def _retry_us(self, waited_us: int) -> int:
-        """The longest retransmission interval for a request that has been open for so long."""
+        """The longest retransmission interval for a request that has been open for
+        ``waited_us``."""
         doubled_us = self._context.parameters.request_timeout_us << MAX_DOUBLINGS
         return min(max(doubled_us, waited_us // SILENCE_SHARE), self._context.client_retry_us)
 
@@ -92,7 +100,8 @@ class ViewsSettle(Rules):
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._abandoned: Final[dict[NodeId, tuple[Reached, Sequence]]] = {}
-        """Each validator's last departure from such a view, with its height."""
+        """Each validator's last departure from a view that could have worked, and its height
+        then."""
         cluster.before_view_change.append(self._on_view_change)
 
     def _on_view_change(self, record: Reached) -> None:
@@ -100,13 +109,15 @@ class ViewsSettle(Rules):
             self._abandoned[record.node] = record, self._cluster.validators[record.node].height
 
     def _could_work(self, node: NodeId) -> bool:
+        """Whether a live quorum could serve the validator in the view that it leaves."""
         return self._cluster.serving_quorum(node) is not None
 
     def _is_excused(self, status: NodeStatus, height: Sequence) -> bool:
         return False
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
-        """Report validators still changing views long after the last fault, on a timely network."""
+        """Report validators that still change views long after the last fault, although the network
+        is fast enough for their time-outs."""
         cluster, quorums = self._cluster, self._cluster.connectivity.quorums()
         if (
             not self._abandoned

@@ -1,4 +1,9 @@
-"""The causes for which an honest validator may leave a view (PBFT rules 15 and 18 to 20)."""
+"""Judges whether an honest PBFT validator had a valid cause to leave a view (rules 15, 18 to 20).
+
+The valid causes are that f+1 others have left, that the primary misbehaved, or that a timer of this
+view expired while work was waiting. The check ``no-needless-view-change`` calls
+``ViewChanges.objection`` for each view change, and reports any text that it returns.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ HOUSEKEEPING_TIMERS: Final = ("status", "batch", "pace", "held", "forward", "tra
 """Timers that never justify a view change. Unknown timers of custom protocols always do."""
 
 SERVED: Final = "its primary {} is honest and had time to serve it, with no fault or loss since {}"
+"""The objection to a time-out under a working primary. The fields are the primary and a time."""
 
 
 class ViewChanges(ChangeRules):
@@ -79,7 +85,8 @@ class ViewChanges(ChangeRules):
         return others + byzantine >= committee.weak_quorum
 
     def _stale_timer(self, timer: TimerExpired) -> Words:
-        """Describe an expired timer that was started in an earlier view; else ""."""
+        """Describe an expired timer that was started in an earlier view; return "" for any
+        other."""
         cluster, node, parameters = self._cluster, timer.node, self._context.parameters
         state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
         if timer.key == "new-view":
@@ -97,11 +104,13 @@ class ViewChanges(ChangeRules):
         return ""
 
     def _unfounded_timer(self, timer: TimerExpired) -> Words:
-        """Describe a timer that expired with no work pending or under a working primary."""
+        """Describe a timer that expired with no work pending, or under a working primary; return ""
+        for any other."""
         cluster, node, now_us = self._cluster, timer.node, timer.at_us
         state = cluster.validators[node]
         if state.entered_us is None:
             return ""
+        # A request timer is justified only by a request that arrived a whole time-out ago.
         arrived_us = now_us
         if timer.key == "request" and node not in cluster.wrong_clocks:
             arrived_us -= self._context.parameters.request_timeout_us
@@ -124,6 +133,7 @@ class ViewChanges(ChangeRules):
         quorum = cluster.serving_quorum(node)
         if quorum is None or self._pending.has_backlog(arrived_us):
             return None
+        # Look back over one time-out, and over the time that a returning member needs to catch up.
         since_us = now_us - cluster.timeout_us(quorum, now_us)
         since_us = max(0, since_us - bounds.rejoin_us(bounds.conditions(quorum.members, since_us)))
         conditions = bounds.conditions(quorum.members, since_us)
@@ -132,11 +142,15 @@ class ViewChanges(ChangeRules):
             return None
         if bounds.is_timely(quorum.members, since_us, self._bound.blocks_per_turn):
             return since_us
-        # The worst case is too slow. But there was time if enough blocks for every client were
-        # proposed after the request had been forwarded, and were executed here.
+        # The worst-case delays are too long to prove that the primary had time. It still had time
+        # if it proposed enough blocks for every client after the request had reached it (in two
+        # steps: to the backup, and on to the primary), and this node has executed those blocks.
         state = cluster.validators[node]
         known_us = arrived_us + 2 * conditions.step_us
         known_us += bounds.request_queue_us(quorum.members, since_us)
-        blocks = sum(it.at_us > known_us and it.sequence <= state.height for it in self._proposals)
+        blocks = sum(
+            proposal.at_us > known_us and proposal.sequence <= state.height
+            for proposal in self._proposals
+        )
         room = blocks * self._bound.min_batch
         return since_us if room >= self._pending.clients else None

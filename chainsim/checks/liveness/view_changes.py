@@ -1,10 +1,13 @@
 """An honest validator leaves a view only for a cause that concerns that view (rules 15, 18 to 20).
 
-The valid causes are: its timer expired after executable work had waited for a whole time-out in
-this view; the view's primary misbehaved; or f+1 others have left the view. So neither invalid
-requests nor Byzantine clients and non-leaders can force a view change (as one VIEW-CHANGE could in
-FISCO-BCOS#2211). QBFT's round changes are judged in the same way, with the time-out of each round.
-The fault ``change-view`` justifies one change at each validator that it reaches.
+The valid causes (PBFT rules 15 and 18 to 20) are: its timer expired after executable work had
+waited for a whole time-out in this view; the view's primary misbehaved; or f+1 others have left the
+view. So neither invalid requests nor Byzantine clients and non-leaders can force a view change (as
+one VIEW-CHANGE could in the blockchain FISCO-BCOS, issue 2211). A scenario's fault ``change-view``,
+an operator's request, justifies one change at each validator that it reaches.
+
+This module follows the trace. The causes are judged in ``view_causes.py`` for PBFT, and in
+``round_changes.py`` for QBFT.
 """
 
 from __future__ import annotations
@@ -76,7 +79,8 @@ class NeedlessViewChanges(ClusterCheck):
         assert self._judge
         self._changes += 1
         last = self._last.pop(record.node, None)
-        why = self._judge.objection(record, last)  # it also notes whom the others may follow
+        # Ask even about a requested change: the judge must learn who has left, as others may join.
+        why = self._judge.objection(record, last)
         if why and not _was_requested(record, last):
             cause = record.cause or "no cause given"
             what = Text("left for view {} ({}) though {}", record.view, cause, why)

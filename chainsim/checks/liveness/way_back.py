@@ -1,9 +1,11 @@
-"""One honest source is enough for a lagging node to catch up (PBFT rules 17 and 22).
+"""Checks that one honest source is enough for a lagging node to catch up (PBFT rules 17 and 22).
 
-Blocks and states prove themselves, so a laggard needs neither a quorum nor any vote. It has a *way
-back* if a member at the tip of the chain has what it needs next, and their link carries the
-messages that fetch it. One link may be too narrow for a growing chain, so the deadline counts from
-the source's last block.
+Blocks and states come with certificates, so a lagging node (a *laggard*) needs neither a quorum nor
+any vote. It has a *way back* if a validator at the tip of the chain, the *source*, has the blocks
+or the state that it needs next, and their link carries the messages that fetch them. One link may
+be too slow to keep up with a growing chain, so the deadline counts from the source's last block.
+
+This is a part of the liveness check. ``progress.py`` judges the laggards that can reach a quorum.
 """
 
 from __future__ import annotations
@@ -27,14 +29,17 @@ from scenarios.support.rng import PPM
 
 BY_BLOCKS: Final = frozenset((Status.TYPE, StateProof.TYPE, CertifiedBatch.TYPE))
 BY_STATE: Final = frozenset((Status.TYPE, StateProof.TYPE, FetchState.TYPE, State.TYPE))
-"""The message types that each way back needs."""
+"""The message types needed to catch up block by block, and by a state transfer."""
 _STABLE: Final = "checkpoint-stable"
 _HALTED: Final = "halted"
 
 
 def intervals_per_step(members: int) -> int:
-    """The status intervals within which a laggard with one source must come closer. Each other
-    member may have its turn to answer first, and then leave a request open for two intervals."""
+    """The number of status intervals (heartbeats) within which a laggard must make some progress.
+
+    Each of the ``members`` adds three: one for its turn to answer first, and two for which it may
+    then leave a request open.
+    """
     return REJOIN_INTERVALS + 3 * members
 
 
@@ -44,6 +49,7 @@ class WayBack(Rules):
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._stable: Final[dict[NodeId, Sequence]] = {}
+        """The last stable checkpoint of each node."""
         self._installed: Final[dict[NodeId, Sequence]] = {}
         """The last state that each node has installed; it may lack the blocks up to that one."""
         self._step_us: Final[dict[NodeId, int]] = {}
@@ -83,8 +89,10 @@ class WayBack(Rules):
         if now_us - cluster.block_us[cluster.top] < self._shortest_us:
             return
         for node, height, _ in cluster.laggards():
-            served = (connectivity.connected_since(node, each) for each in connectivity.quorums())
-            if self._works(node) and all(since_us is None for since_us in served):
+            connected_us = (
+                connectivity.connected_since(node, quorum) for quorum in connectivity.quorums()
+            )
+            if self._works(node) and all(since_us is None for since_us in connected_us):
                 for source in connectivity.committee.ids:
                     if self._is_source(source, node, height):
                         self._check_deadline(node, source, now_us)
@@ -110,8 +118,8 @@ class WayBack(Rules):
         since_us = max(
             cluster.connectivity.changed_us,
             cluster.connectivity.impaired_us,
-            *(cluster.validators[each].height_us for each in both),
-            *(self._step_us.get(each, 0) for each in both),
+            *(cluster.validators[id_].height_us for id_ in both),
+            *(self._step_us.get(id_, 0) for id_ in both),
         )
         conditions = cluster.bounds.conditions(both, since_us)
         interval_us = self._context.parameters.status_interval_us + conditions.step_us

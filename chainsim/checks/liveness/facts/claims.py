@@ -1,4 +1,10 @@
-"""Derives each validator's last claims, and the votes on which validators differ."""
+"""Derives each validator's last claims, and the votes on which validators differ, for a stall
+report.
+
+A *claim* is a key and a value that a user's protocol states for the checks, such as ``vote2/4/0 =
+"a"``. The key's *family* is its name without height and round: ``vote2``. A *step* is a tuple
+(time, node, event, effects) for one event that a node handled.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +25,9 @@ from consensus.types import NodeId
 SLOT: Final = re.compile(r"(/|(?<![A-Za-z])[0-9]).*")
 """Matches the part of a claim's key that follows its family: ``/4/0`` in ``vote2/4/0``."""
 MAX_FAMILIES: Final = 8
+"""Maximum number of claims that are shown for one validator."""
 LAST_CONFLICTS: Final = 2
+"""How many of the latest conflicts are shown, besides the first."""
 PHASE_FIELDS: Final = ("phase", "step", "stage")
 """The fields that say which vote of a round a message is, and not what it votes for."""
 
@@ -28,19 +36,24 @@ Vote = tuple[str, NodeId, object]
 
 
 def last_claims(steps: Iterable[Step]) -> tuple[tuple[str, str], ...]:
-    """The key and value of one validator's last claim about itself, for its latest families."""
+    """The last (key, value) that one validator claimed about itself in each of the families that it
+    used most recently."""
     latest: dict[str, Claim] = {}
     for _, claim in _own_claims(steps):
         family = SLOT.sub("", claim.key)
-        latest.pop(family, None)
+        latest.pop(family, None)  # moves the family to the end of the dict
         latest[family] = claim
     claims = list(latest.values())[-MAX_FAMILIES:]
     return tuple(sorted((claim.key, _text(claim.value)) for claim in claims))
 
 
 def conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
-    """The first and the last votes that have several values. A vote is a claim under the rule
-    ``same`` or, without such claims, a mutable text field of a message."""
+    """The first and the last few votes for which validators gave different values.
+
+    A vote is a claim with the rule ``same`` (a node must never change its value). If there are no
+    such claims, each text field of a message that the protocol lets Byzantine nodes alter counts as
+    a vote.
+    """
     claimed: list[Vote] = [
         (claim.key, node, claim.value) for node, claim in _own_claims(steps) if claim.rule == "same"
     ]

@@ -1,4 +1,9 @@
-"""Follows a run of an opaque protocol, and assembles the facts about a stall on demand."""
+"""Follows a run, and assembles the facts about a stall (an overlong wait) on demand.
+
+The liveness check uses this for *opaque* protocols, whose messages it can't read, in place of
+naming a cause. The raw material is the validators' *steps*: tuples (time, node, event, effects),
+one for each event that a node handled.
+"""
 
 from __future__ import annotations
 
@@ -68,6 +73,7 @@ class Collector:
             self._boots_us[record.node].append(record.at_us)
 
     def _on_timer(self, _record: TimerExpired) -> None:
+        """When the store of steps is full, drop those that no current wait needs."""
         if self._activity.is_full:
             cluster = self._cluster
             waits = *cluster.requests.oldest(), *cluster.laggards()
@@ -76,11 +82,11 @@ class Collector:
             self._activity.trim(min(starts_us, default=cluster.block_us[cluster.top]))
 
     def _on_skip(self, record: Skipped) -> None:
-        if not record.node:  # the gap would look like silence
+        if not record.node:  # idle time was skipped at all nodes, which would look like silence
             self._activity.steps = []
 
     def _progress_us(self, node: NodeId, number: int) -> int:
-        """The time from which a node's wait is described; see ``StallFacts.from_us``."""
+        """The time of the last progress before a node's wait, at which its description starts."""
         cluster = self._cluster
         if node in self._context.honest:
             height = cluster.validators[node].height
@@ -89,7 +95,7 @@ class Collector:
         return min(decided_us, cluster.requests.sent.get(node, {}).get(number, decided_us))
 
     def snapshot(self, wait: Wait) -> Callable[[], StallFacts]:
-        """Note the present state, and return the function that derives all facts about it."""
+        """Note the present state, and return a function that derives all facts about it later."""
         cluster, steps = self._cluster, self._activity.steps
         from_us = self._progress_us(wait.node, wait.number)
         observed_us = steps[0][0] if steps else wait.now_us
@@ -110,6 +116,8 @@ class Collector:
             loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
             mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
         )
+        # If blocks are still being decided, only this node's wait is of interest; otherwise all
+        # are.
         is_passed_over = state.decided_us >= recent_us or wait.node in self._context.honest
         waiting = [(wait.node, wait.number)] if is_passed_over else cluster.requests.all()
         parties = self._context.clients
@@ -138,13 +146,17 @@ class Collector:
         steps, honest = read(), self._context.honest
         nodes, sync_us = [], 0
         for node in state.nodes:
-            own = [step for step in steps if step[1] == node.node]
-            timers = Timers(own, state.recent_us)
+            node_steps = [step for step in steps if step[1] == node.node]
+            timers = Timers(node_steps, state.recent_us)
             running = dict(wait.statuses[node.node].timers)
-            nodes.append(replace(node, claims=last_claims(own), timers=timers.facts(running)))
+            nodes.append(
+                replace(node, claims=last_claims(node_steps), timers=timers.facts(running))
+            )
             sync_us = max(sync_us, timers.sync_us)
         traffic = Traffic(steps, [node.node for node in nodes], state.recent_us)
-        hostile = (step for step in steps if step[0] >= state.from_us and step[1] not in honest)
+        byzantine_steps = (
+            step for step in steps if step[0] >= state.from_us and step[1] not in honest
+        )
         # A validator that boots repeats the claims of heights that are decided.
         undecided = [
             step for step in steps if step[0] >= state.decided_us and type(step[2]) is not Boot
@@ -152,7 +164,7 @@ class Collector:
         return replace(
             state,
             nodes=tuple(nodes),
-            acts=tuple(_acts(hostile)),
+            acts=tuple(_acts(byzantine_steps)),
             leaders=_elected(step for step in steps if step[0] >= state.recent_us),
             ongoing=tuple(traffic.ongoing(honest, state.decided_us)),
             stopped=tuple(traffic.stopped(honest)),
@@ -163,19 +175,23 @@ class Collector:
         )
 
     def _request(self, wait: Wait, requests: Requests, traffic: Traffic) -> RequestFacts | None:
+        """Describe who got the undecided ``requests``, and which messages carried them on.
+
+        The protocol sees a batch of requests only as a *token*, a short string that stands for it.
+        """
         submissions = self._context.submissions
         if not (submissions and requests):
             return None
-        own = [
+        submitted = [
             (node, token_of(batch.digest))
             for at_us, node, batch in submissions
             if at_us <= wait.now_us
             and any((sent.sender, sent.number) in requests for sent in batch.requests)
         ]
-        tokens = {token for _, token in own}
+        tokens = {token for _, token in submitted}
         shows_tokens = any(traffic.carrying({token_of(batch.digest) for *_, batch in submissions}))
         carriers = tuple(traffic.carrying(tokens)) if shows_tokens else None
-        return RequestFacts(len(requests), tuple(sorted({node for node, _ in own})), carriers)
+        return RequestFacts(len(requests), tuple(sorted({node for node, _ in submitted})), carriers)
 
 
 def _elected(steps: Iterable[Step]) -> Nodes:
@@ -190,7 +206,8 @@ def _elected(steps: Iterable[Step]) -> Nodes:
 
 
 def _acts(steps: Iterable[Step]) -> Iterator[ByzantineActs]:
-    """Group the notes of Byzantine validators by the kind of the message that follows each."""
+    """Group the trace's notes on Byzantine misbehaviour by node and by the kind of message that was
+    sent next."""
     notes: dict[tuple[NodeId, str], list[tuple[int, str]]] = defaultdict(list)
     receivers: dict[tuple[NodeId, str], set[NodeId]] = defaultdict(set)
     for at_us, node, _, effects in steps:

@@ -1,4 +1,10 @@
-"""Derives which kinds of message go on or have stopped, and what their receivers do."""
+"""Derives which kinds of message are still sent during a stall, and how their receivers react.
+
+The report on a stall (an overlong wait) shows this for protocols whose messages the checks can't
+read. The input is the validators' *steps*: tuples (time, node, event, effects). A message is
+*recent* if it was sent at or after ``recent_us``. Its *reactions* are the kinds of message that the
+receiver sent while handling it, such as a vote in reply to a proposal.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +27,11 @@ from consensus.messages import Message, Reply, Request
 from consensus.types import NodeId
 
 CONTENT_LENGTH: Final = 90
+"""Maximum number of characters in the outline of a message's content."""
 LABELS: Final = ("epoch", "view", "sequence")
+"""The fields that the outline leaves out."""
 RARE: Final = 20
-"""A reaction to fewer than one in this many messages of a kind is left out."""
+"""A reaction is left out if it follows fewer than one in ``RARE`` messages of a kind."""
 
 
 @dataclass(slots=True)
@@ -48,7 +56,8 @@ class Traffic:
         self._kinds: Final[dict[str, list[Flight]]] = defaultdict(list)
         self._under_way: Final[dict[tuple[NodeId, bytes], list[Flight]]] = defaultdict(list)
         self._continued: Final[dict[tuple[NodeId, TimerKey], Flight | None]] = {}
-        """The message whose handling a disk sync or a message to oneself continues."""
+        """(node, timer key) -> the message whose handling goes on when that timer fires. Such
+        timers stand for a disk sync or for a node's message to itself."""
         for step in steps:
             self._follow(step)
 
@@ -86,7 +95,9 @@ class Traffic:
 
     def ongoing(self, honest: Collection[NodeId], decided_us: int) -> Iterator[OngoingKind]:
         """Yield the kinds that honest validators sent recently, then those of Byzantine ones.
-        The network made progress until ``decided_us``."""
+
+        ``decided_us`` is the time of the last decided block.
+        """
         responses = {
             response
             for flights in self._kinds.values()
@@ -95,14 +106,19 @@ class Traffic:
         }
         for is_byzantine in (False, True):
             for kind, flights in self._kinds.items():
-                own = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
-                if recent := [sent for sent in own if sent.at_us >= self._recent_us]:
+                of_group = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
+                if recent := [sent for sent in of_group if sent.at_us >= self._recent_us]:
                     distinct = {(sent.to, sent.message.signing_bytes) for sent in recent}
                     is_repeated = len(recent) > 2 * len(distinct)
+                    # Not sending a kind is notable only if the others repeat it or answer with it.
                     # A node may just have had no occasion to send any other kind.
                     is_routine = not is_byzantine and (is_repeated or kind in responses)
-                    answers_us = [sent.arrived_us or 0 for sent in own if sent.reactions]
-                    early = {sent.sender for sent in own if 0 < (sent.arrived_us or 0) < decided_us}
+                    answers_us = [sent.arrived_us or 0 for sent in of_group if sent.reactions]
+                    # These senders used the kind while blocks were still decided. If most
+                    # validators did and none got a reaction, the kind needs no answer.
+                    early_senders = {
+                        sent.sender for sent in of_group if 0 < (sent.arrived_us or 0) < decided_us
+                    }
                     yield OngoingKind(
                         kind=kind,
                         is_byzantine=is_byzantine,
@@ -111,14 +127,15 @@ class Traffic:
                         count=len(recent),
                         answered=sum(bool(sent.reactions) for sent in recent),
                         answered_us=max(answers_us, default=None),
-                        is_one_way=not answers_us and 2 * len(early) > len(self._working),
+                        is_one_way=not answers_us and 2 * len(early_senders) > len(self._working),
                         is_repeated=is_repeated,
                         reactions=self._reactions(recent),
-                        lapsed=self._lapsed(own, recent) if is_routine else (),
+                        lapsed=self._lapsed(of_group, recent) if is_routine else (),
                         last=tuple(_last_of_each(recent)),
                     )
 
     def _reactions(self, flights: list[Flight]) -> tuple[tuple[NodeId, tuple[str, ...]], ...]:
+        """List each working receiver of ``flights`` with the kinds that it sent in reaction."""
         arrived = [sent for sent in flights if sent.arrived_us and sent.to in self._working]
         counts = Counter(kind for sent in arrived for kind in sent.reactions)
         usual = {kind for kind, count in counts.items() if count * RARE >= len(arrived)}
@@ -130,7 +147,11 @@ class Traffic:
     def _lapsed(
         self, flights: list[Flight], recent: list[Flight]
     ) -> tuple[tuple[NodeId, int | None], ...]:
-        """The minority that doesn't send a kind. Its only receiver, a leader, has no need to."""
+        """The nodes that have not recently sent this kind, each with the time when it last did.
+
+        The result is empty unless they are fewer than the senders. A kind's only receiver, such as
+        a leader, is not expected to send it.
+        """
         senders, receivers = _senders(recent), {sent.to for sent in recent}
         others = [node for node in self._working if node not in senders and {node} != receivers]
         last_us = {sent.sender: sent.at_us for sent in flights}
@@ -139,9 +160,9 @@ class Traffic:
     def stopped(self, honest: Collection[NodeId]) -> Iterator[StoppedKind]:
         """Yield the kinds that honest validators sent earlier, but not recently."""
         for kind, flights in self._kinds.items():
-            own = [sent for sent in flights if sent.sender in honest]
-            if own and all(sent.at_us < self._recent_us for sent in own):
-                yield StoppedKind(kind, tuple(_last_of_each(own)))
+            from_honest = [sent for sent in flights if sent.sender in honest]
+            if from_honest and all(sent.at_us < self._recent_us for sent in from_honest):
+                yield StoppedKind(kind, tuple(_last_of_each(from_honest)))
 
     def delay_us(self) -> tuple[int, int] | None:
         """The median and the longest delay of recent messages; None if none has arrived."""
@@ -178,8 +199,9 @@ def _senders(flights: Iterable[Flight]) -> Nodes:
 def _last_of_each(flights: list[Flight]) -> Iterator[LastMessage]:
     """Yield the last message of each sender, the latest first."""
     for sender in dict.fromkeys(sent.sender for sent in reversed(flights)):
-        *_, last = own = [sent for sent in flights if sent.sender == sender]
-        copies = [sent for sent in own if sent.at_us == last.at_us]
+        from_sender = [sent for sent in flights if sent.sender == sender]
+        last = from_sender[-1]
+        copies = [sent for sent in from_sender if sent.at_us == last.at_us]
         missed = tuple(sorted({sent.to for sent in copies if sent.arrived_us is None}))
         yield LastMessage(sender, last.at_us, *last.message.slot(), missed, _content(last.message))
 

@@ -1,4 +1,9 @@
-"""Derives which timers of a validator fire, are postponed or have ended, and their lengths."""
+"""Derives what each timer of a validator did during a stall (an overlong wait), for the report.
+
+A timer may keep firing, be postponed again and again, be pending, or have ended. This helps users
+to debug a protocol whose messages the checks can't read. The input is the validator's *steps*:
+tuples (time, node, event, effects). A step is *recent* if it happened at or after ``recent_us``.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +27,11 @@ HOST_TIMERS: Final[dict[TimerKey, str]] = {
     RESUBMIT: "a submission",
     LOOPBACK: "its own message",
 }
-"""The timers that chainsim sets on a protocol's behalf, and the event that each is to it."""
+"""The timers that chainsim sets on a protocol's behalf, each with the words for its expiry."""
 NUMBER: Final = re.compile("(?<![A-Za-z])[0-9]+")
 
 Trigger = tuple[str, str]
-"""The name of an event and, if it is a message, its sender."""
+"""The event on which a timer was set or cancelled: (its name, its sender if it is a message)."""
 NO_TRIGGER: Final = ("", "")
 
 
@@ -44,12 +49,15 @@ class _Timer:
     """The way in which the timer last ended, with the time and the trigger."""
 
     def facts(self, name: str, slots: int) -> TimerFacts:
-        """``slots`` counts the views and heights of the validator's recent messages."""
+        """Sum up the history. ``slots`` is the number of distinct (view, height) pairs in the
+        validator's recent messages."""
         state, at_us, trigger = self.end
         lengths = self.recent_lengths_us
         if self.has_fired_recently and (self.due_us or lengths[1:]):
             state, trigger = "firing", NO_TRIGGER
         elif self.due_us and lengths[1:]:
+            # A timer that is set about once per view or height is merely renewed. One that is set
+            # much more often is being kept from firing.
             state = "postponed" if slots <= 1 or len(lengths) > 2 * slots else "renewed"
             (kind, sender), _ = self.recent_triggers.most_common(1)[0]
             has_one_sender = sum(other == kind for other, _ in self.recent_triggers) == 1
@@ -145,11 +153,13 @@ class Timers:
 
 
 def _name(key: TimerKey) -> str:
+    """A timer's name with numbers replaced by "#", so that "round-3" and "round-4" are grouped."""
     return NUMBER.sub("#", key[0])
 
 
 def _trend(lengths: list[int]) -> Trend:
-    """Lengths grow if the last third lies above the first third, which allows for jitter."""
+    """Classify a timer's successive lengths. To allow for jitter, they also count as growing if the
+    last third lies wholly above the first third."""
     if len(set(lengths)) <= 1:
         return "constant"
     third = (len(lengths) + 2) // 3

@@ -1,4 +1,9 @@
-"""Words the facts about a stall, and merges the validators of which the same is true."""
+"""Turns the facts about a stall (an overlong wait) into the sections of the liveness report.
+
+The facts (``StallFacts``) say what was observed of a protocol whose messages the checks can't read:
+faults, messages, timers, and *claims* (values that the protocol states for the checks). Validators
+of which the same is true share one sentence, such as "No timer is pending at v1, v2."
+"""
 
 from __future__ import annotations
 
@@ -28,8 +33,11 @@ V = TypeVar("V")
 MAX_LINES: Final = 12
 """Maximum number of entries under one heading."""
 MAX_TIMES: Final = 3
+"""Maximum number of restart times that are listed."""
 NOTE_LENGTH: Final = 140
+"""Maximum number of characters quoted from a note on a Byzantine act."""
 VALUE_LENGTH: Final = 40
+"""Maximum number of characters quoted from a claim's key or value."""
 
 
 class Wording:
@@ -57,6 +65,7 @@ class Wording:
         return tuple(section for section in sections if section.lines and facts.nodes)
 
     def _lapses(self) -> Iterator[str]:
+        """Name the honest nodes that sent nothing recently, or not what their peers sent."""
         facts, recent = self._facts, self._at(self._facts.recent_us)
         senders = {node for kind in facts.ongoing for node in kind.senders}
         if silent := [node.node for node in facts.nodes if node.node not in senders]:
@@ -84,8 +93,8 @@ class Wording:
             line += f" A fault at another time makes {names(dormant)} count as Byzantine."
         yield line
         if restarts := _grouped((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
-            each = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
-            yield f"Restarts: {'; '.join(each)}."
+            lines = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
+            yield f"Restarts: {'; '.join(lines)}."
         if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
             leaders = "; ".join(
                 f"{leader} according to {names(who)}" for leader, who in named.items()
@@ -126,7 +135,9 @@ class Wording:
             yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
 
     def _kind(self, kind: OngoingKind) -> Iterator[str]:
-        # Senders that take turns have different labels as a matter of course.
+        """Yield sentences on one kind of message: its senders, the responses, and an example."""
+        # Senders that take turns are always at different terms or indexes, so those are shown only
+        # for a kind that is being repeated.
         senders = _senders(kind.last) if kind.is_repeated else names(kind.senders)
         to_all = all(node.node in kind.receivers for node in self._facts.nodes)
         to = "" if to_all else f" to {names(kind.receivers)}"
@@ -154,6 +165,7 @@ class Wording:
             yield f"{', '.join(earlier)}: none since {self._at(from_us)}"
 
     def _ended(self, messages: list[LastMessage]) -> Iterator[str]:
+        """Yield clauses on the last messages of a kind that is no longer sent (latest first)."""
         when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
         yield f"last from {_senders(messages)} at {when}"
         losses = _grouped((last.missed, last.sender) for last in messages if last.missed)
@@ -186,6 +198,7 @@ class Wording:
         return self._at(timer.set_us or 0) if timer.state == "fired" else ""
 
     def _timer(self, group: dict[NodeId, TimerFacts]) -> str:
+        """Describe a timer that is in the same state at all the nodes of ``group``."""
         timers = list(group.values())
         times = sorted(timer.at_us for timer in timers)
         when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
@@ -248,6 +261,7 @@ def _grouped(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
 
 
 def _limited(lines: list[str]) -> tuple[str, ...]:
+    """Cut ``lines`` down to ``MAX_LINES`` entries, and make each safe to print."""
     return tuple(map(harmless, capped(lines, MAX_LINES)))
 
 
@@ -258,6 +272,7 @@ def _latest(times: Iterable[str]) -> str:
 
 
 def _span(low: str, high: str) -> str:
+    """Write a range as "low to high", or as one value if both are equal."""
     return " to ".join(dict.fromkeys((low, high)))
 
 
