@@ -1,10 +1,14 @@
 """Auction results follow from the bids and terms: quantities, priority and amounts paid.
 
-Bids count only if they are valid and in time. A revealed bid must match the sealed one. The check
-recomputes the allotment from the bids and the cut-off, and each winner's price with accrued
-interest. An auction settles once, best bid first, and not before its date. An allotment lapses in
-exactly three cases: the buyer can't pay, the buyer may not hold the security, or the issue would
-exceed a limit or the backing of the series (nodes/ledger/README.md, "Auctions").
+The check recomputes the allotment from the bids and the cut-off, and each winner's price with
+accrued interest. An auction settles once, best bid first, and not before its date. An allotment
+lapses in exactly three cases: the buyer can't pay, the buyer may not hold the security, or the
+issue would exceed a limit or the backing of the series (nodes/ledger/README.md, "Auctions").
+``bids.py`` checks that bids are valid and in time, and that a revealed bid matches the sealed one.
+
+Each function in ``RULES`` audits one transaction type: it yields the reasons why the ledger should
+have refused it, and updates the audit's own books. A bid's ``worth`` ranks it: its price, or minus
+its rate, or None for a non-competitive bid. Names ending in ``_e4`` are scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -103,11 +107,13 @@ def _close(step: AuditStep, body: AuctionClose) -> Objections:
 def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Counter[int]:
     """The face value allotted to each competitive bid, by bid number; pro rata at the cut-off."""
     better, marginal = _split(auction, auction.cutoff_e4)
-    rest = auction.amount - _demand(better)
-    oversubscribed = _demand(marginal) > rest
+    left_at_cutoff = auction.amount - _demand(better)
+    oversubscribed = _demand(marginal) > left_at_cutoff
     large = [entry for entry in marginal if oversubscribed and entry.bid.amount > unit]
     shares, left = Counter[int](), auction.amount
-    for entry in better + [it for it in marginal if not oversubscribed or it.bid.amount <= unit]:
+    # Bids at the cut-off of at most one unit are served before the larger ones are scaled down.
+    unscaled = [entry for entry in marginal if not oversubscribed or entry.bid.amount <= unit]
+    for entry in better + unscaled:
         shares[entry.number] = min(entry.bid.amount, left)
         left -= shares[entry.number]
     if rules.fine_pro_rata and left < unit * len(large):
@@ -117,7 +123,7 @@ def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Count
         units = min(terms.half_up(entry.bid.amount * units_per_face), left // unit)
         shares[entry.number] = min(units * unit, entry.bid.amount)
         left -= shares[entry.number]
-    return +shares
+    return +shares  # the unary plus drops bids that got nothing
 
 
 def _average_price(auction: Auction, shares: Counter[int]) -> float:
@@ -139,13 +145,19 @@ def _allot(step: AuditStep, body: AuctionAllot) -> Objections:
     if security.terms.currency == step.books.genesis.currency:
         unit *= ceil(Fraction(step.books.policies.pro_rata_step, unit))
     competitive = _competitive_shares(auction, unit, step.books.rules)
+    # Non-competitive bids are filled in full, but only if some competitive bid won, and only for
+    # investors that made a single one.
     unpriced = [entry for entry in entries.values() if entry.worth is None and competitive]
     bids_of = Counter(entry.investor for entry in unpriced)
     others = {entry.number: entry.bid.amount for entry in unpriced if bids_of[entry.investor] == 1}
     shares = {**competitive, **others}
-    right = [(*name, shares[it.number]) for name, it in entries.items() if it.number in shares]
-    if sorted(right) != sorted((it.dealer, it.reference, it.amount) for it in body.allotments):
+    expected = [
+        (*name, shares[entry.number]) for name, entry in entries.items() if entry.number in shares
+    ]
+    stated = [(share.dealer, share.reference, share.amount) for share in body.allotments]
+    if sorted(expected) != sorted(stated):
         yield Objection(AUCTIONS, "the allotment doesn't follow from the bids and the cut-off")
+    # In such an auction, the cut-off becomes the rental: the coupon rate of a sukuk (Islamic bond).
     sets_rental = auction.by_rate and not by_yield(auction) and bool(competitive)
     if sets_rental and security.terms.coupon_e4:
         yield Objection(AUCTIONS, "changes the rental rate of {}", security.terms.id)
@@ -167,12 +179,13 @@ def _allot(step: AuditStep, body: AuctionAllot) -> Objections:
         auction.average_e4 = int(dict(step.receipt.data).get("ncb_price_e4", 0))
         price = _average_price(auction, competitive)
         if abs(auction.average_e4 - price) > PRICE_TOLERANCE_E4:
-            given, exact = (Decimal(it).scaleb(-4) for it in (auction.average_e4, round(price)))
+            given, exact = (Decimal(e4).scaleb(-4) for e4 in (auction.average_e4, round(price)))
             what = "non-competitive bids pay {} per 100, and {} is right"
             yield Objection(AUCTIONS, what, given, exact)
 
 
 def _price_e4(auction: Auction, entry: BookEntry) -> Fraction | int:
+    """The clean price that a winning bid pays per 100 of face value, times 10,000."""
     if terms.term(auction.security.terms, "pricing") == "uniform":
         quote = auction.cutoff_e4
     elif entry.worth is None:
@@ -186,6 +199,7 @@ def _price_e4(auction: Auction, entry: BookEntry) -> Fraction | int:
 
 def _delivery(books: Books, auction: Auction, entry: BookEntry) -> Delivery:
     """The securities allotted to a bid, with their price including accrued interest."""
+    # ``cum`` says which coupons the buyer gets. ``skipped`` counts those that the buyer forgoes.
     series, due, cum = auction.security.terms, auction.due, auction.cum
     skipped = terms.forgone(series, due, books.closed)
     if cum.binds:

@@ -1,4 +1,13 @@
-"""Judges the chain in one pass, and passes each finding to the money property that it violates."""
+"""The audit: replays the chain in one pass, and reports each discrepancy to the check it violates.
+
+The audit keeps its own model of the market, the *books*. For each transaction it calls the *rule*
+for that type (``RULES``), which yields *objections* (reasons to refuse it) and states the
+*postings* (balance changes) that its receipt must have. A success despite an objection, a refusal
+without one, or other postings are violations.
+
+The ledger also acts by itself, in *system receipts*: it expires trades before a block's
+transactions, and settles queued payments and matched trades in a *cycle* after them.
+"""
 
 from __future__ import annotations
 
@@ -78,6 +87,7 @@ RULES: Final = {
 """For each transaction type: the property that judges its postings, and its rule."""
 
 MAX_NUMBER: Final = 2**62
+"""The highest number that a request may have."""
 _QUEUE_REQUESTS: Final = ("PAYMENT_QUEUE", "PAYMENT_CANCEL")
 
 
@@ -92,8 +102,8 @@ class Audit:
         *,
         trusts_queue: bool = False,
     ) -> None:
-        """A run that needs only the books ``trusts_queue``: queued payments are then booked from
-        their receipts, and not netted again. The other rules still derive what is owed."""
+        """``trusts_queue`` is for callers that need only the books and no ``checks``. Queued
+        payments are then booked from their receipts, without recomputing the netting."""
         self._trusts_queue: Final = trusts_queue
         self.books: Final = Books(genesis, context.opening)
         self.books.price_days = context.price_days
@@ -109,6 +119,7 @@ class Audit:
             for check in self._checks.values()
             if type(check).on_postings is not MoneyProperty.on_postings
         ]
+        """The checks that override ``on_postings``, and so look at the books after each receipt."""
         self.followers: Final[list[Callable[[Executed, Receipt, Request | None], None]]] = []
         """Callbacks that get each receipt and its request, once the audit has booked it."""
         self._waiting: Final[dict[int, tuple[Executed, Block]]] = {}
@@ -149,15 +160,16 @@ class Audit:
     def _expire(self, record: Executed, block: Block) -> None:
         """Check that a block's opening system receipts release exactly the expired trades."""
         books = self.books
-        opening = [it for it in block.system_receipts if it.type not in CYCLE_TYPES]
-        postings = tuple(it for receipt in opening for it in receipt.postings)
+        opening = [receipt for receipt in block.system_receipts if receipt.type not in CYCLE_TYPES]
+        postings = tuple(posting for receipt in opening for posting in receipt.postings)
+        # All of them are compared at once, as if they were one receipt.
         receipt = Receipt(record.sequence, SYSTEM_INDEX, "the ledger", 0, DVP_EXPIRE, "OK")
         step = AuditStep(books, replace(receipt, postings=postings), None)
         for id_ in books.overdue(books.trade_deadlines):
             dvp.release(step, books.trades[id_])
         self._book(record, step, DVP)
-        for each in opening:
-            self._forward(record, each)
+        for expiry in opening:
+            self._forward(record, expiry)
 
     def _judge_cycle(self, record: Executed, block: Block) -> None:
         """Check the settlement of queued payments and matched trades at the end of a block."""
@@ -195,7 +207,8 @@ class Audit:
         step = AuditStep(books, receipt, transaction.body if transaction else None)
         check = RULES[type(transaction.body)][0] if transaction else CONSENT
         objections = self._objections(step, request, transaction)
-        # Taken first, because KEY_RECOVER may replace the sender's numbering.
+        # The sender's used request numbers; None if this request uses up no number. Looked up
+        # before the rule runs, because KEY_RECOVER may replace them.
         numbering = None if receipt.code in ENVELOPE_CODES else books.numbering[request.sender]
         if step.succeeded:
             books.counts["successes"] += 1
@@ -209,6 +222,7 @@ class Audit:
             if next(objections, None) is None:
                 what = "refused with {}, though no rule forbids it"
                 self._report(record, label(receipt), Objection(REFUSALS, what, receipt.code))
+            # A refusal must have no postings, so start again with a step that expects none.
             step, check = AuditStep(books, receipt, step.body), CONSENT
         if numbering is not None:
             if transaction is not None and transaction.reference:
@@ -253,6 +267,7 @@ class Audit:
             yield Objection(check, "{}", str(missing))
 
     def _is_stale(self, request: Request) -> bool:
+        """Whether a request's number is used already, or outside the sender's window."""
         numbering = self.books.numbering[request.sender]
         below = max(0, numbering.highest - self.books.policies.request_window)
         return request.number in numbering.used or not below < request.number <= MAX_NUMBER
@@ -287,41 +302,46 @@ class Audit:
 
 
 def _wrong_postings(step: AuditStep, check: str, excess: dict[BalanceKey, int]) -> Objections:
-    """Yield one objection for each money check that the unexpected postings violate."""
-    found: dict[tuple[str, str], Text] = {}
+    """Yield one objection for each money check that the unexpected postings violate.
+
+    ``excess`` is posted minus expected, by (account, asset, partition of the balance).
+    """
+    messages: dict[tuple[str, str], Text] = {}
     category = {DVP: dvp.HALF, ENTITLEMENTS: entitlements.AMOUNT}.get(check, "")
     if step.receipt.type == DVP_EXPIRE:
         category = ""
-    elif check == ENTITLEMENTS and any(it for key, it in excess.items() if key[2] == "frozen"):
+    elif check == ENTITLEMENTS and any(excess[key] for key in excess if key[2] == "frozen"):
         category = entitlements.FROZEN
     # Frozen balances and credits come first: they name who received too much or too little.
-    for key in sorted(excess, key=lambda it: (it[2] != "frozen", step.expected.get(it, 0) < 0, it)):
+    for key in sorted(
+        excess, key=lambda key: (key[2] != "frozen", step.expected.get(key, 0) < 0, key)
+    ):
         if not excess[key]:
             continue
         account, asset, partition = key
         right = step.expected.get(key, 0)
-        posted, due = (step.books.shown(it, asset) for it in (right + excess[key], right))
+        posted, due = (step.books.shown(minor, asset) for minor in (right + excess[key], right))
         what = Text(
             "posts {} to the {} balance of {}, and {} is right", posted, partition, account, due
         )
-        found.setdefault((check, category), what)
+        messages.setdefault((check, category), what)
         if partition == "frozen" and check != RESTRAINTS:
-            found.setdefault((RESTRAINTS, ""), what)
+            messages.setdefault((RESTRAINTS, ""), what)
         if partition == "reserved":
-            found.setdefault((DVP, dvp.STRANDED), what)
+            messages.setdefault((DVP, dvp.STRANDED), what)
         if right >= 0 > right + excess[key]:
-            found.setdefault((CONSENT, ""), what)
-    return (Objection(name, "{}", what, category=kind) for (name, kind), what in found.items())
+            messages.setdefault((CONSENT, ""), what)
+    return (Objection(name, "{}", what, category=kind) for (name, kind), what in messages.items())
 
 
 def _wrong_results(step: AuditStep, check: str) -> Objections:
     reported = dict(step.receipt.data)
     for name, right in step.results.items():
-        found = reported.get(name, "nothing")
-        if found != str(right.minor if isinstance(right, Amount) else right):
-            wanted = (
+        stated = reported.get(name, "nothing")
+        if stated != str(right.minor if isinstance(right, Amount) else right):
+            expected = (
                 step.books.shown(right.minor, right.asset) if isinstance(right, Amount) else right
             )
-            if isinstance(right, Amount) and found.isdecimal():
-                found = step.books.shown(int(found), right.asset)
-            yield Objection(check, "reports {} as {}, and {} is right", name, found, wanted)
+            if isinstance(right, Amount) and stated.isdecimal():
+                stated = step.books.shown(int(stated), right.asset)
+            yield Objection(check, "reports {} as {}, and {} is right", name, stated, expected)

@@ -1,12 +1,17 @@
 """Every successful transaction had the necessary role, licence, co-signers and key.
 
-The check applies roles.csv to the state just before each transaction, and verifies the chain id and
-expiry height (ledger invariant 12). The validator set changes only through transactions, one change
-at a time, and keeps at least four members. A validator with a revoked licence must be removed once
-four others remain and no reconfiguration is pending. Evidence never flags an honest validator.
+The check applies the permission table nodes/ledger/roles.csv to the state just before each
+transaction, and verifies the chain id and expiry height (ledger invariant 12). The validator set
+changes only through transactions, one change at a time, and keeps at least four members. A
+validator with a revoked licence must be removed once four others remain and no reconfiguration is
+pending. Evidence of misbehaviour never flags an honest validator.
 
-A transaction that needs two authorities must not succeed with keys that one party alone brought in.
-That is only a warning if it did so before rules version 8, or if genesis has a single authority.
+The *authorities* are the finance ministry (role "mof"), the central bank ("sbp") and the licensor
+of exchanges ("pvara"). A transaction that needs two of them must not succeed with keys that one
+party alone registered or recovered. That is only a warning if it did so before version 8 of the
+ledger's rules, or if genesis has a single authority.
+
+The functions yield *objections*: reasons why the ledger should have refused the transaction.
 """
 
 from __future__ import annotations
@@ -51,6 +56,7 @@ from nodes.ledger.transactions import (
 from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 
 PRIVILEGED: Final = (*AUTHORITIES, "secp", "dealer", "vault")
+"""The roles whose registration needs two authorities; "secp" is the securities regulator."""
 CO_SIGNING_AUTHORITIES: Final[dict[str, tuple[str, ...]]] = {
     "sbp": ("sbp",),
     "pvara": ("pvara",),
@@ -71,6 +77,7 @@ class Authority(MoneyProperty):
         super().__init__(context)
         self._origins: Final = KeyOrigins()
         self._doubt = ""
+        """The first finding that is only a warning; empty if there is none."""
 
     def on_success(self, record: Executed, step: AuditStep) -> None:
         """Judge whether the authorities that signed a transaction are independent."""
@@ -103,11 +110,14 @@ class Authority(MoneyProperty):
 
 
 class _Permission(NamedTuple):
+    """One row of roles.csv: the conditions under which a role may send a type of transaction."""
+
     co_signers: str
     licences: tuple[str, ...]
     """Empty if any licence state will do."""
     while_paused: bool
     since: int
+    """The first version of the ledger's rules that has this permission."""
     authorities: tuple[str, ...]
     """The roles of authorities of which one must co-sign; empty if none must."""
 
@@ -119,7 +129,7 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
     return {
         (row["transaction"], initiator): _Permission(
             row["co_signers"],
-            tuple(it for it in row["licence_states"].split("|") if it not in ("", "any")),
+            tuple(state for state in row["licence_states"].split("|") if state not in ("", "any")),
             row["while_paused"] == "yes",
             int(row["since"] or 0),
             CO_SIGNING_AUTHORITIES.get(row["co_signers"], ()),
@@ -144,15 +154,20 @@ def approved(
         yield Objection(AUTHORITY, "its approvals have expired")
     if step.succeeded:
         books.approved.add(digest.hex())
-    on_request = {each.party for each in request.cosignatures}
-    for each in approvals.signatures:
-        key = books.parties[each.party].public_key if each.party in books.parties else None
-        if each.party == request.sender:
+    on_request = {cosignature.party for cosignature in request.cosignatures}
+    for signature in approvals.signatures:
+        key = (
+            books.parties[signature.party].public_key if signature.party in books.parties else None
+        )
+        # The sender itself co-signs only a key rotation, and does so with the new key.
+        if signature.party == request.sender:
             key = body.new_public_key if isinstance(body, KeyRotate) else None
-        if each.public_key != key or not verifier.verify(each.public_key, digest, each.signature):
-            yield Objection(AUTHORITY, "the approval of {} is not valid", each.party)
-        elif each.party not in on_request:
-            step.signers += (each.party,)
+        if signature.public_key != key or not verifier.verify(
+            signature.public_key, digest, signature.signature
+        ):
+            yield Objection(AUTHORITY, "the approval of {} is not valid", signature.party)
+        elif signature.party not in on_request:
+            step.signers += (signature.party,)
 
 
 def permitted(step: AuditStep, request: Request) -> Objections:
@@ -223,6 +238,7 @@ def _needs_two_authorities(step: AuditStep) -> bool:
 
 
 def _is_cosigned(step: AuditStep, wanted: str, own_role: str) -> bool:
+    """Whether the signers meet ``wanted``, a value of the column ``co_signers`` of roles.csv."""
     books, signed = step.books, {step.sender, *step.signers}
     roles = [books.parties[id_].role for id_ in step.signers]
     match wanted, step.body:
@@ -241,6 +257,7 @@ def _is_cosigned(step: AuditStep, wanted: str, own_role: str) -> bool:
 
 
 def _schedule(books: Books, receipt: Receipt, members: dict[str, str]) -> None:
+    """Note that ``members`` become the validators after the height that the receipt announces."""
     books.next_members = members
     books.epoch_ends = int(dict(receipt.data).get("effective", 0))
 
@@ -250,6 +267,7 @@ def _update_validators(step: AuditStep, body: ValidatorUpdate) -> Objections:
     members, key = dict(books.members), (body.public_key or b"").hex()
     if books.next_members is not None:
         yield Objection(AUTHORITY, "another change of validators is pending")
+    # Only a non-member can be added, and every change but a removal needs a key.
     if (id_ in members) == (body.change == "add") or bool(key) == (body.change == "remove"):
         yield Objection(AUTHORITY, "can't {} validator {} as stated", body.change, id_)
     if body.change == "remove":
@@ -280,7 +298,9 @@ def committee_problems(books: Books, block: Block) -> Iterator[str]:
             books.members, books.next_members = members, None
             return  # queued removals start after the next block
         if receipt.type == VALIDATOR_REMOVAL:
-            yield from (f"{VALIDATOR_REMOVAL}: {it}" for it in _removal_problems(books, receipt))
+            yield from (
+                f"{VALIDATOR_REMOVAL}: {problem}" for problem in _removal_problems(books, receipt)
+            )
     if books.next_members is not None:
         if books.epoch_ends == block.header.height:
             yield "the ordered change of validators didn't take effect"
@@ -300,7 +320,9 @@ def _removal_problems(books: Books, receipt: Receipt) -> Iterator[str]:
         yield f"fewer than {MIN_VALIDATORS} would remain"
     if books.next_members is not None:
         yield "another change of validators is pending"
-    _schedule(books, receipt, {it: key for it, key in books.members.items() if it != id_})
+    _schedule(
+        books, receipt, {member: key for member, key in books.members.items() if member != id_}
+    )
 
 
 def _evidence(step: AuditStep, body: Evidence) -> Objections:

@@ -1,4 +1,12 @@
-"""Rules for opening an auction and for bidding, under the ``auctions`` property."""
+"""The audit's rules for opening an auction and for bidding; they belong to the check ``auctions``.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused the transaction), and updates the audit's own books if it succeeded.
+
+A competitive bid quotes a price or a rate. A *non-competitive* bid (``ncb``) quotes neither, is
+placed by an investor's custodian, and is limited in size. A sealed bid is first committed to as a
+hash, and revealed after the closing time. Names ending in ``_e4`` are scaled by 10,000.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +23,8 @@ from consensus.encoding import encode
 from nodes.ledger.transactions import AuctionOpen, Bid, BidCommit, BidReveal
 
 SUKUK_CEILING: Final = (2_500, 0, 25_000_000_000)
-"""(share of the target in 10^-4 percent, floor, limit) of a non-competitive bid for sukuk."""
+"""The ceiling on a non-competitive bid for sukuk (Islamic bonds): 0.25 % of the auction's target,
+with no floor, and at most 250 million PKR, in minor units."""
 
 
 def auction_in(books: Books, id_: str, status: str) -> Auction:
@@ -28,6 +37,7 @@ def auction_in(books: Books, id_: str, status: str) -> Auction:
 
 def _open(step: AuditStep, body: AuctionOpen) -> Objections:
     books = step.books
+    # Unless the transaction says otherwise, an auction settles on the next business day.
     days = body.settlement_days if isinstance(body.settlement_days, int) else 1
     security, due = books.security(body.series), books.day(days)
     series = security.terms
@@ -43,7 +53,10 @@ def _open(step: AuditStep, body: AuctionOpen) -> Objections:
     if step.succeeded:
         closes_us = None if body.closes_at_us is None else books.clock_us(body.closes_at_us)
         quote, kind = terms.term(series, "bids"), terms.term(series, "coupon_type")
+        # Bids quote a rate if they are yields, or if they set a coupon rate that is still open.
         by_rate = quote == "yield" or (quote, kind, series.coupon_e4) == ("coupon", "fixed", 0)
+        # ``skipped`` counts the upcoming coupons that buyers miss; ``cum`` names the first they
+        # get.
         skipped, cum = terms.forgone(series, due, books.closed), books.cum(series, due)
         pricer = terms.Pricer(series, due, skipped, books.rules.exact_simple_yields)
         books.auctions[body.id] = Auction(
@@ -88,9 +101,11 @@ def _reveal(step: AuditStep, body: BidReveal) -> Objections:
 
 
 def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objections:
+    """Audit an open or revealed bid, and enter it in the auction's book."""
     books, name = step.books, (step.sender, bid.reference)
     accounts = books.account(bid.cash_account), books.account(bid.securities_account)
     investor = accounts[0].owner
+    # ``worth`` ranks the bid, higher being better. It is None for a non-competitive bid.
     worth = bid.price_e4 if bid.rate_e4 is None else -bid.rate_e4
     if name in auction.entries:
         yield Objection(AUCTIONS, "bid {} exists", bid.reference)
@@ -101,7 +116,7 @@ def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objection
         if bidder != step.sender or account.owner != investor:
             yield Objection(CONSENT, "bids with {}, which the sender may not use", account.id)
     if worth is None:
-        if books.party(investor).role not in ("investor", "vasp"):
+        if books.party(investor).role not in ("investor", "vasp"):  # "vasp" is an exchange
             yield Objection(AUCTIONS, "{} may not bid non-competitively", investor)
         if bid.amount > _ceiling(books, auction):
             yield Objection(AUCTIONS, "the non-competitive bid is above the ceiling")
@@ -114,12 +129,13 @@ def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objection
 
 
 def _ceiling(books: Books, auction: Auction) -> int:
+    """The largest face value that a non-competitive bid in this auction may have."""
     policies = books.policies
     share_e4, floor, limit = policies.ncb_share_e4, policies.ncb_floor, policies.ncb_limit
     series, currency = auction.security.terms, books.genesis.currency
     if series.instrument == "sukuk":
         (share_e4, floor, limit), currency = SUKUK_CEILING, "PKR"
-    if series.currency != currency:
+    if series.currency != currency:  # the floor and the limit are amounts of ``currency``
         floor, limit = 0, auction.target
     return min(limit, max(floor, auction.target * share_e4 // terms.PAR_E4))
 

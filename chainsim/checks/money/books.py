@@ -1,6 +1,11 @@
-"""The model of the market that the money checks share. Amounts are in minor units.
+"""The *books*: the model of the market that the money checks keep, independently of the ledger.
 
-Balances and supplies follow the receipts. Everything else follows what the parties signed.
+Balances and supplies follow the postings in the ledger's receipts. Everything else follows what the
+parties signed. ``audit.py`` and its rules update the books, transaction by transaction.
+
+A *series* is one bond, bill or commodity token. Each balance is split into ``PARTITIONS``. A
+*fixing* is one day's exchange rate or metal price. A trade is *live* until it settles, expires or
+is cancelled. Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -43,7 +48,7 @@ from nodes.ledger.values.records import Account, BalanceKey, Claim, Party, Serie
 PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 
 FOREIGN: Final = "USD/"
-"""The prefix of a foreign currency's name among the fixings; no metal's name has it."""
+"""The prefix that keeps currencies apart from metals in the keys of ``Books.fixings``."""
 
 
 class Unknown(Exception):
@@ -61,27 +66,31 @@ class Books:
         self.counts: Final = Counter[str]()
         """Counts of audited events, for the detail lines of passed checks."""
         self.price_days: Mapping[DvpPropose, date] = {}
-        """``CheckContext.price_days``, if the books follow a run with a plan."""
+        """For each planned trade, the business day for which the scenario computed its price."""
 
         self.parties: Final = {party.id: party for party in genesis.parties}
         self.keys: Final = {party.public_key for party in genesis.parties}
         self.approved: Final[set[str]] = set()
-        """The digests of the approved transactions that succeeded, in hexadecimal."""
+        """The hexadecimal digests of the successful transactions that carried approvals, which may
+        not be used again."""
         self.references: Final[dict[tuple[str, str], tuple[str, int, int]]] = {}
-        """The first result (code, height, index) by sender and reference."""
+        """(sender, its own reference for a request) -> the first result: (code, height, index)."""
         self.leis: Final = {party.lei for party in genesis.parties}
+        """The legal entity identifiers in use."""
         self.numbering: Final = defaultdict[str, Numbering](Numbering)
         self.old_numbering: Final[dict[tuple[str, bytes], Numbering]] = {}
         """The request numbers that each party used under a replaced key, by (party, key)."""
         self.regulated = genesis.regulations_commenced
         self.barred: Final[set[str]] = set()
         self.claims: Final[dict[tuple[str, str, str], list[Claim]]] = {}
-        """The claims about parties, keyed by (subject, topic, scope)."""
+        """The attestations about parties, such as of their identity, by (subject, topic, scope)."""
         self.windows: Final[dict[tuple[str, str], tuple[date, int]]] = {}
-        """(owner, series) -> (first day of the window, amount sent in it)."""
+        """For limits on transfers: (owner, series) -> (first day of the period, amount sent)."""
 
         self.members = {seat.id: seat.public_key.hex() for seat in genesis.validators}
+        """Validator id -> its key in hexadecimal."""
         self.voting_keys: Final = set(self.members.values())
+        """Every key that a validator has ever had."""
         self.revoked: Final[set[str]] = set()
         """Firms whose licence the chain has revoked; their validators must leave."""
         self.next_members: dict[str, str] | None = None
@@ -108,9 +117,11 @@ class Books:
         """Sorted (day, series) pairs: the series has no record date before the end of that day."""
         self.asset_values: Final = {asset.id: asset.value for asset in genesis.assets}
         self.asset_currencies: Final = {
-            it.id: it.currency or genesis.currency for it in genesis.assets
+            asset.id: asset.currency or genesis.currency for asset in genesis.assets
         }
-        self.backs: Final = {it.underlying: it.id for it in genesis.series if it.underlying}
+        self.backs: Final = {
+            series.underlying: series.id for series in genesis.series if series.underlying
+        }
         """Asset -> the latest series that it backs."""
         self.titles: Final = {asset.title for asset in genesis.assets}
         self.bars: Final[dict[str, str]] = {}
@@ -128,12 +139,13 @@ class Books:
         self.orders: Final[dict[tuple[str, str], Orders]] = {}
         """The freeze orders on each holding, keyed by (account, asset)."""
         self.full_freezes: Final[dict[tuple[str, str], set[tuple[str, str]]]] = {}
-        """(account, "") or ("", party) -> the (authority, reference) of each order."""
+        """The freezes of a whole account, keyed (account, ""), or of all of a party's accounts,
+        keyed ("", party). Each has the (authority, reference) of its orders."""
         self.trades: Final[dict[str, Trade]] = {}
         self.trades_from: Final = defaultdict[str, dict[str, Trade]](dict)
         """The live trades by the source account of either leg."""
         self.claiming: Final[dict[str, Trade]] = {}
-        """The live trades that have market claims."""
+        """The live trades with *market claims*: coupons that the seller must pass to the buyer."""
         self.trade_deadlines: Final[SortedList[tuple[int, str]]] = SortedList()
         self.trade_ids: Final[set[str]] = set()
         self.matched: Final[dict[str, tuple[int, date]]] = {}
@@ -143,12 +155,14 @@ class Books:
         self.payment_ids: Final[set[str]] = set()
         self.payment_deadlines: Final[SortedList[tuple[int, str]]] = SortedList()
         self.lines: Final = Lines()
+        """The payment queue by payer. It and the alarms track what is worth retrying."""
         self.payment_alarms: Final = Alarms()
         self.trade_alarms: Final = Alarms()
         self._places: Final = count(1)
         self.entered: Final = Counter[str]()
+        """By party: the number of payments and trades that it has ever queued or matched."""
         self.waiting: Final = Counter[str]()
-        """By party: the payments and trades that it has queued or matched, and those still live."""
+        """By party: the number of its queued payments and matched trades that still wait."""
         self.customers_waiting: Final = Counter[str]()
         """By firm: the sum of ``waiting`` over its customers."""
         self.auctions: Final[dict[str, Auction]] = {}
@@ -171,22 +185,32 @@ class Books:
         """(account, series) -> the taxable discount at which the holding was issued."""
 
         self.cents: Final = defaultdict[tuple[str, str], Fraction](Fraction)
-        """(account, series) -> the holding's exact share of the programme, in US cents."""
+        """(account, series) -> the holding's exact value in US cents at its issue. The sum counts
+        towards the cap on the issuance programme."""
         self.opening_cents = 0
         """The US cents of the programme at the start, with each holding rounded up."""
         self.roundings = 0
         """The rounding error, in US cents, allowed in the ledger's total of issued securities."""
-        for it in genesis.balances:
-            if it.frozen_by:
-                self.freeze(it.account, it.asset, (it.frozen_by, OPENING_ORDER), it.amount)
-            bill = self.securities[it.asset].terms if it.asset in self.securities else None
+        for balance in genesis.balances:
+            if balance.frozen_by:
+                self.freeze(
+                    balance.account,
+                    balance.asset,
+                    (balance.frozen_by, OPENING_ORDER),
+                    balance.amount,
+                )
+            bill = (
+                self.securities[balance.asset].terms if balance.asset in self.securities else None
+            )
             if bill and bill.tax and terms.taxes_discount(bill):
                 price = Fraction(bill.tax.issue_price_e4 or terms.PAR_E4, terms.PAR_E4)
-                paid = terms.rounded(bill, it.amount * price)
-                self.discounts[it.account, it.asset] += max(0, it.amount - paid)
-            if it.fx_rate_e4:
-                cents = it.amount * self._cents(genesis.currency_of(it.asset), it.fx_rate_e4)
-                self.cents[it.account, it.asset] += cents
+                paid = terms.rounded(bill, balance.amount * price)
+                self.discounts[balance.account, balance.asset] += max(0, balance.amount - paid)
+            if balance.fx_rate_e4:
+                cents = balance.amount * self._cents(
+                    genesis.currency_of(balance.asset), balance.fx_rate_e4
+                )
+                self.cents[balance.account, balance.asset] += cents
                 self.opening_cents += ceil(cents)
                 self.roundings += 1
         self.programme_cents = sum(self.cents.values(), Fraction(0))
@@ -230,12 +254,12 @@ class Books:
         """The number of business days by which today is past the payment day for date ``due``."""
         day = terms.payment_day(series, due, self.closed)
         between = (day + timedelta(n + 1) for n in range((self.day() - day).days))
-        return sum(terms.is_open(it, self.closed) for it in between)
+        return sum(terms.is_open(day, self.closed) for day in between)
 
     def fixing(self, metal: str = "") -> int:
         """The latest metal price or exchange rate; raises ``Unknown`` if it is out of date."""
         if metal == self.rate_name("USD"):
-            return 10_000
+            return 10_000  # one dollar per dollar, scaled by 10,000
         latest = self.latest_fixing.get(metal, date.min)
         if latest < self.day(-self.policies.fx_max_age_business_days):
             raise Unknown(f"there is no recent {metal.replace('/', ' in ') or 'exchange'} rate")
@@ -261,16 +285,17 @@ class Books:
             return amount < limit
         rates = {self.rate_name("USD"): 10_000}
         rates.update((name, self.fixings[name, day]) for name, day in self.latest_fixing.items())
-        own, other = rates.get(self.rate_name(currency)), rates.get("")
-        if not own or not other:
+        rate, home_rate = rates.get(self.rate_name(currency)), rates.get("")
+        if not rate or not home_rate:
             return False
-        return amount * self._cents(currency, own) < limit * self._cents(home, other)
+        return amount * self._cents(currency, rate) < limit * self._cents(home, home_rate)
 
     def minor_per_unit(self, currency: str) -> int:
         scale: int = 10 ** CURRENCIES.get(currency, dict(self.genesis.decimals).get(currency, 0))
         return scale
 
     def _cents(self, currency: str, rate_e4: int) -> Fraction:
+        """The value in US cents of one minor unit, at ``rate_e4`` / 10,000 units per dollar."""
         return Fraction(1_000_000, rate_e4 * self.minor_per_unit(currency))
 
     def cum(self, series: Series, due: date) -> Cum:
@@ -300,6 +325,7 @@ class Books:
         return total
 
     def is_issuers(self, security: Security, account: str) -> bool:
+        """Whether ``account`` belongs to the issuer of ``security``."""
         return self.account(account).owner == self.account(security.terms.issuer_account).owner
 
     def is_frozen(self, id_: str) -> bool:
@@ -326,7 +352,7 @@ class Books:
     def exchange_of(self, party: Party) -> Party | None:
         """The exchange whose licence covers a party: itself, or an investor's custodian."""
         firm = self.parties.get(party.custodian) if party.role == "investor" else party
-        return firm if firm is not None and firm.role == "vasp" else None
+        return firm if firm is not None and firm.role == "vasp" else None  # "vasp": an exchange
 
     def keeper_of(self, account: Account) -> Party | None:
         """The exchange whose licence covers an account."""
@@ -397,13 +423,14 @@ class Books:
                 security.census.add(self.owner_of(account), self.held(account, series.id))
 
     def running_periods(self, security: Security, owner: str) -> dict[date, int]:
-        """An investor's amounts within holding periods, keyed by the first day of sale."""
+        """The amounts that an investor may not sell yet, keyed by the first day on which it may."""
         today = self.today or self.genesis.first_business_day
         periods = security.holding_periods.get(owner, {})
         return {end: amount for end, amount in periods.items() if today < end}
 
     def _follow_owner(self, security: Security, owner: Party, change: int) -> None:
-        """Book the net change that one receipt makes to an owner's holding of a limited series."""
+        """Book one receipt's net change to an owner's holding of a series with limits on
+        holders."""
         assert security.census is not None
         security.census.add(owner, change)
         days = security.terms.rules.hold_days

@@ -1,7 +1,11 @@
-"""Counts the owners of a series that has limits on its holders. Amounts are in minor units.
+"""Counts the owners of a series (a bond or token) that has limits on its holders.
 
-The audit counts owners and holding periods from the postings, and after a recovery it recounts the
-inherited balances. The ledger's stored counts are only compared with the result.
+The limits are on the share held abroad, the share of one investor, the number of investors, and the
+days for which an investor must hold. ``holder_limits.py`` applies them to this *census*.
+
+The audit counts from the postings of the chain's receipts, and after a recovery it recounts the
+inherited balances. The ledger's stored counts are only compared with the result. Amounts are in
+minor units.
 """
 
 from __future__ import annotations

@@ -2,10 +2,13 @@
 
 The owner signs a transfer or withdrawal, both owners sign a trade, and the owner or its custodian
 signs a bid. Only the counterparty accepts a trade, and only its two parties settle or cancel it.
-Each receipt has exactly the postings that follow from what was signed, also for mints and burns; a
-refusal has none. Other checks judge the amounts of trades, auctions, coupons, orders and
-securities. For these transactions, this check only reports a debit from a balance that the deal
-doesn't involve. It also judges the amounts of intraday credit and its pledges.
+Each receipt has exactly the postings (balance changes) that follow from what was signed, also for
+mints and burns; a refusal has none. Other checks judge the amounts of trades, auctions, coupons,
+orders and securities. For these transactions, this check only reports a debit from a balance that
+the deal doesn't involve. It also judges the amounts of intraday credit and its pledges.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings in ``step``.
 """
 
 from __future__ import annotations
@@ -84,6 +87,8 @@ def _burn(step: AuditStep, body: CashBurn) -> Objections:
 
 
 def _may_issue(step: AuditStep, token: str, minted: int) -> Objections:
+    """Yield an objection unless the sender is the central bank ("sbp"), or an authorised issuer
+    of ``token`` that stays within its limit."""
     books = step.books
     if books.party(step.sender).role != "sbp":
         limit = books.minters[step.sender].get(token, 0)
@@ -96,7 +101,7 @@ def _may_issue(step: AuditStep, token: str, minted: int) -> Objections:
 
 def _authorise(step: AuditStep, body: MinterAuthorise) -> Objections:
     books, token = step.books, body.limit.asset
-    if books.party(body.party).role not in ("vasp", "dealer"):
+    if books.party(body.party).role not in ("vasp", "dealer"):  # an exchange or a bank
         yield Objection(AUTHORITY, "{} can't be an issuer of tokens", body.party)
     if token not in books.genesis.currencies:
         yield Objection(AUTHORITY, "{} is no currency", token)

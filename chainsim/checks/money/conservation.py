@@ -1,8 +1,9 @@
 """Money is neither created nor lost: all postings add up to the ledger's balances.
 
-In each receipt and asset, the postings sum to what was minted less what was burned. No supply, and
-no partition of any balance, falls below zero. Every honest validator's final balances must
-match the postings (ledger invariants 1 to 3).
+Each transaction's receipt lists its *postings*, the changes that it made to balances. For each
+asset they must sum to what was minted less what was burned. No supply may fall below zero, and no
+*partition* (the free, reserved, frozen or pledged part) of any balance. Every honest validator's
+final balances must match the postings (ledger invariants 1 to 3).
 """
 
 from __future__ import annotations
@@ -59,11 +60,12 @@ class Conservation(ChainProperty):
                 del self._balances[key]
             has_dipped |= after < 0
             sums[posting.asset] = sums.get(posting.asset, 0) + posting.delta
-        for posting in receipt.postings if has_dipped else ():
-            key = (posting.account, posting.asset, posting.partition)
-            if self._balances.get(key, 0) < 0:
-                left = self.shown(self._balances[key], posting.asset)
-                self._wrong(record, receipt, "overdraws {} to {}", "/".join(key), left)
+        if has_dipped:  # a later posting of the same receipt may have made up for it
+            for posting in receipt.postings:
+                key = (posting.account, posting.asset, posting.partition)
+                if self._balances.get(key, 0) < 0:
+                    left = self.shown(self._balances[key], posting.asset)
+                    self._wrong(record, receipt, "overdraws {} to {}", "/".join(key), left)
         minted: dict[str, int] = {}
         for asset, amount in receipt.minted:
             minted[asset] = minted.get(asset, 0) + amount
@@ -100,9 +102,9 @@ class Conservation(ChainProperty):
         wrong = [key for key in chain(rebuilt, held) if held.get(key, 0) != rebuilt.get(key, 0)]
         if wrong:
             key = min(wrong)
-            found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, rebuilt))
+            stored, expected = (self.shown(side.get(key, 0), key[1]) for side in (held, rebuilt))
             template = "holds {} in {}, but the postings in the run's chain sum to {}"
-            what = Text(template, found, "/".join(key), right)
+            what = Text(template, stored, "/".join(key), expected)
             self.fail(at_us, node, ledger.height, what)
 
     def _balances_at(self, height: Sequence) -> dict[BalanceKey, int]:

@@ -1,4 +1,12 @@
-"""Coupon entitlements and market claims (nodes/ledger/README.md, "Coupons")."""
+"""Computes who is entitled to each coupon, for the audit (nodes/ledger/README.md, "Coupons").
+
+A coupon goes to the accounts that hold the bond on its *record date*. If a sale was due by then but
+settles later, the buyer has a *market claim*: the seller must pass the coupon on. ``Cum`` ("cum
+coupon") is the first coupon that a deal's buyer gets.
+
+Functions that take an ``AuditStep`` note in it the balance changes that the transaction's receipt
+must have, and yield *objections*: reasons why the ledger should have refused the transaction.
+"""
 
 from __future__ import annotations
 
@@ -60,8 +68,9 @@ def includes(
 ) -> bool:
     """Whether the buyer of securities that are due for delivery on ``due`` gets ``coupon``.
 
-    A binding ``cum`` decides. Otherwise delivery must be due by the record date (or be None), or on
-    a holiday that was added directly after that date, within the coupon's period.
+    ``cum`` decides if it is binding. Otherwise the buyer gets the coupon if ``due`` is None or no
+    later than the record date. It also does if ``due`` was made a holiday after genesis, directly
+    follows the record date, and lies within the coupon's period.
     """
     if cum is not None and cum.binds:
         return coupon.number >= cum.first
@@ -94,7 +103,11 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
     """Snapshot holdings, freezes and pending trades' claims for a coupon on its record ``day``."""
     id_ = security.terms.id
     held = {account: books.held(account, id_) for account in security.holders}
-    orders = {it: dict(books.orders[it, id_]) for it in held if books.orders.get((it, id_))}
+    orders = {
+        account: dict(books.orders[account, id_])
+        for account in held
+        if books.orders.get((account, id_))
+    }
     coupon = DueCoupon(number, day, held, orders, SortedDict.fromkeys(held, 0))
     security.coupons[number] = coupon
     left = dict(held)
@@ -116,12 +129,13 @@ def credit_frozen(
     if step.succeeded and orders:
         total = sum(orders.values())
         shares = {order: amount * part // total for order, part in orders.items()}
-        shares[next(iter(shares))] += amount - sum(shares.values())
+        shares[next(iter(shares))] += amount - sum(shares.values())  # the oldest gets the remainder
         for order, share in shares.items():
             step.books.freeze(account, currency, order, share)
 
 
 def _adjust(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:
+    """Add ``amount`` to an account's entitlement to ``coupon``, if the transaction succeeded."""
     if step.succeeded:
         coupon.claims[account] = coupon.claims.get(account, 0) + amount
 
@@ -143,14 +157,14 @@ def _attached(
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
-    has = unpromised(books, security, coupon, account, step.released)
+    available = unpromised(books, security, coupon, account, step.released)
     if books.rules.seizures_move_claims:
         amount += earned(security, coupon, quantity - held)
         if books.is_issuers(security, account):
-            has = coupon.claims.get(account, 0)
-        if abs(has - amount) < security.terms.denomination * rate / 2:
-            amount = has  # they differ only by rounding
-    return amount, has
+            available = coupon.claims.get(account, 0)
+        if abs(available - amount) < security.terms.denomination * rate / 2:
+            amount = available  # they differ only by rounding
+    return amount, available
 
 
 def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
@@ -170,7 +184,7 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
 
 
 def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
-    """A trade as its sides meant it: with the coupons of the day for which it was priced."""
+    """Describe a trade as its parties meant it: with the coupons of the day it was priced for."""
     price_day = trade.priced_on or trade.due
     due = price_day or trade.accepted_on or books.genesis.first_business_day
     cum = books.cum(security.terms, due)
@@ -194,24 +208,22 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
     for coupon in claimed(books, trade):
         books.counts["claims"] += step.succeeded
         if coupon.number in trade.claims:
-            amount = has = trade.claims[coupon.number]
+            amount = available = trade.claims[coupon.number]
         elif coupon.has_paid(seller):
-            amount, has = earned(security, coupon, quantity), 0
+            amount, available = earned(security, coupon, quantity), 0
         else:
-            amount, has = _attached(step, security, coupon, seller, quantity)
-            has -= frozen_part(books, security, coupon, seller)
+            amount, available = _attached(step, security, coupon, seller, quantity)
+            available -= frozen_part(books, security, coupon, seller)
         if not coupon.has_paid(seller) and not coupon.has_paid(buyer):
-            _adjust(step, coupon, seller, -min(amount, has))
-            _adjust(step, coupon, buyer, min(amount, has))
-            amount -= min(amount, has)
+            _adjust(step, coupon, seller, -min(amount, available))
+            _adjust(step, coupon, buyer, min(amount, available))
+            amount -= min(amount, available)
         if amount:
-            currency, tax = (
-                security.terms.currency,
-                taxes.owed(books, security.terms, seller, amount),
-            )
+            currency = security.terms.currency
+            tax = taxes.owed(books, security.terms, seller, amount)
             payer, payee = books.paid_into(seller), books.paid_into(buyer)
             if step.balance(payer, currency) < amount - tax:
-                payer = trade.payment.target
+                payer = trade.payment.target  # the seller pays out of the trade's proceeds
             paid = Income(
                 step.receipt,
                 trade.series,
@@ -220,7 +232,7 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
                 buyer,
                 amount,
                 tax,
-                True,
+                is_claim=True,
                 debited=payer,
                 credited=payee,
             )

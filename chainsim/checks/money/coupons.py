@@ -1,7 +1,8 @@
 """Each account gets each coupon once, and the issuer pays exactly what the accounts get.
 
 Coupons are declared once and then paid, in order and not before their payment day (ledger invariant
-6). The check ``entitlements`` judges the amounts.
+6). This module examines the postings (balance changes) of each COUPON_PAY receipt.
+``entitlements.py`` tests the order and the day, and whether each amount is right.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ class Coupons(MoneyProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._paid: dict[tuple[str, int], set[str]] = {}
+        """(series, coupon number) -> the accounts that have been paid."""
 
     def on_postings(self, step: AuditStep) -> Iterator[Words]:
         body = step.body
@@ -40,15 +42,19 @@ class Coupons(MoneyProperty):
                 what = "took {} from {}"
                 yield Text(what, self.shown(-posting.delta, posting.asset), posting.account)
         if debit != credited.total():
-            taken, given = (self.shown(it, series.currency) for it in (debit, credited.total()))
+            taken, given = (
+                self.shown(minor, series.currency) for minor in (debit, credited.total())
+            )
             yield Text("debits the issuer by {} and pays {}", taken, given)
         if series.tax:
-            credited -= Counter({series.tax.account: sum(it.tax for it in step.income)})
-        for it in step.income:  # several holdings may share a cash account
-            free = min(credited[it.credited], it.gross - it.tax - it.retained)
-            credited[it.credited] -= free
-            credited[it.payee] += free
-        credited = +credited
+            withheld = sum(income.tax for income in step.income)
+            credited -= Counter({series.tax.account: withheld})
+        # Several holdings may share a cash account, so attribute each credit to its holding.
+        for income in step.income:
+            free = min(credited[income.credited], income.gross - income.tax - income.retained)
+            credited[income.credited] -= free
+            credited[income.payee] += free
+        credited = +credited  # drops the accounts that are left with nothing
         paid = self._paid.setdefault((body.series, body.number), set())
         for account in sorted(paid.intersection(credited)):
             yield Text("coupon {} of {} pays {} again", body.number, body.series, account)

@@ -1,6 +1,11 @@
-"""The audit's rules for intraday credit, written from docs/reference/ledger.md.
+"""The audit's rules for intraday credit: the central bank lends cash against pledged securities.
 
-Pledges are the partition "pledged" of the books' balances. Debts follow from what the banks signed.
+They are written from docs/reference/ledger.md, independently of the ledger's code. A pledge moves
+securities from the "free" to the "pledged" partition of a balance. Debts follow from what the banks
+signed. Names ending in ``_e4`` are percentages scaled by 10,000.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -93,7 +98,7 @@ def _draw(step: AuditStep, body: CreditDraw) -> Objections:
         face = body.face
         yield from eligibility.whole_units(books, series.id, face)
         yield from eligibility.may_spend(step, CONSENT, account, series.id, face + body.keep)
-    else:
+    else:  # without a stated amount, the bank pledges all whole units beyond ``keep``
         units = (step.balance(account, series.id) - body.keep) // series.denomination
         face = max(0, units) * series.denomination
     cash = lending_value(books, series.id, face)
@@ -125,9 +130,10 @@ def _repay(step: AuditStep, body: CreditRepay) -> Objections:
     step.results["repaid"] = Amount(cash, currency)
     step.results["debt"] = _lend(step, body.cash_account, currency, -cash)
     pledges = _pledges(step, step.sender, currency)
-    for wish in body.first:
-        if (wish.amount.asset, wish.account) in pledges:
-            _release(step, wish.amount.asset, wish.account, wish.amount.amount)
+    # Release the pledges that the bank named first, then as many of the others as possible.
+    for preferred in body.first:
+        if (preferred.amount.asset, preferred.account) in pledges:
+            _release(step, preferred.amount.asset, preferred.account, preferred.amount.amount)
     for (series, account), face in sorted(pledges.items()):
         _release(step, series, account, face)
 
@@ -138,7 +144,7 @@ def _release(step: AuditStep, id_: str, account: str, limit: int) -> None:
     series = books.securities[id_].terms
     pledged = step.balance(account, id_, "pledged")
     needed = _uncovered(step, step.sender, series.currency) + lending_value(books, id_, pledged)
-    # A search shares no rounding error with the ledger's formula.
+    # Search instead of using a formula, so as not to repeat a rounding error of the ledger's.
     faces = range(series.denomination, min(limit, pledged) + 1, series.denomination)
     units = bisect_left(
         faces, True, key=lambda face: lending_value(books, id_, pledged - face) < needed

@@ -1,7 +1,11 @@
-"""Finds transactions of two authorities whose keys all go back to one party.
+"""Finds transactions that need two authorities, but whose keys all go back to one party.
 
-This tests the purpose of dual control, and knows nothing of who may register or recover a key. It
-only follows who signed for each key of an authority. The keys of genesis count as independent.
+For example, if the central bank alone could replace the ministry's key, it could then sign for
+both. A party *brings in* a key if it registers or recovers it for an authority, and from then on it
+counts as *controlling* that authority's signature. The keys of genesis count as independent.
+
+The check ``authority`` uses this to test the purpose of dual control. So this module knows nothing
+of who may register or recover a key; it only follows who signed for each.
 """
 
 from __future__ import annotations
@@ -13,6 +17,7 @@ from chainsim.checks.money.step import AuditStep
 from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
 
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
+"""The roles of the finance ministry, the central bank and the licensor of exchanges."""
 
 
 class Control(NamedTuple):
@@ -20,7 +25,8 @@ class Control(NamedTuple):
 
     parties: frozenset[str]
     under_old_rules: frozenset[str] = frozenset()
-    """Those of them that gained this control under rules that allowed it."""
+    """The subset of ``parties`` that gained control under earlier ledger rules, which allowed
+    it."""
 
 
 class SoleControl(NamedTuple):
@@ -37,12 +43,13 @@ class KeyOrigins:
 
     def __init__(self) -> None:
         self._current: Final[dict[str, Control]] = {}
-        """By authority. One that is missing is alone in control of its key."""
+        """Authority -> who controls its present key. A missing authority is in sole control."""
         self._own_keys: Final[set[tuple[str, bytes]]] = set()
         """The (authority, key) pairs over which no other party has had control."""
 
     def sole_control(self, step: AuditStep) -> SoleControl | None:
-        """The party behind all authorities that signed, if they are several and there is one."""
+        """The one party that controls all the authorities that signed; None if there is no such
+        party, or if fewer than two authorities signed."""
         signers = _signing_authorities(step)
         if len(signers) < 2:
             return None
@@ -80,10 +87,10 @@ class KeyOrigins:
         return self._current.get(party) or Control(frozenset({party}))
 
     def _shared(self, signers: Collection[str]) -> Control:
-        """The control over all of these parties' signatures together."""
+        """The parties that control every one of ``signers``."""
         controls = [self._of(id_) for id_ in signers]
-        parties = frozenset.intersection(*(each.parties for each in controls))
-        old = frozenset.union(*(each.under_old_rules for each in controls))
+        parties = frozenset.intersection(*(control.parties for control in controls))
+        old = frozenset.union(*(control.under_old_rules for control in controls))
         return Control(parties, old & parties)
 
 

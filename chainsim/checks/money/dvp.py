@@ -1,9 +1,12 @@
 """Both legs of a delivery versus payment move at one height, or neither; nothing stays reserved.
 
-The legs are the two amounts that a trade's DVP_PROPOSE names. Accepting reserves exactly both legs,
-once. Settling moves exactly both, between the settlement date and the deadline. Cancelling or
-expiring returns exactly what was reserved. If sold securities are redeemed before delivery, the
-redemption cash replaces them in the trade (ledger invariant 5).
+The *legs* are the delivery and the payment that a trade's DVP_PROPOSE names. Accepting reserves
+exactly both legs, once. Settling moves exactly both, between the settlement date and the deadline.
+Cancelling or expiring returns exactly what was reserved. If sold securities are redeemed before
+delivery, the redemption cash replaces them in the trade (ledger invariant 5).
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -32,8 +35,9 @@ from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Account
 
 HALF: Final = "half"
+"""The category of a finding whose postings are not exactly both legs."""
 STRANDED: Final = "stranded"
-"""Finding categories: postings that aren't both legs; a reservation without an open trade."""
+"""The category of a finding about a reservation without an open trade."""
 
 
 class DeliveryVersusPayment(MoneyProperty):
@@ -43,7 +47,7 @@ class DeliveryVersusPayment(MoneyProperty):
     phrase = "a party delivered or paid and did not get the other side"
 
     def at_end(self, end: RunEnd) -> None:
-        """Check that validators' final reservations equal those of the open instructions."""
+        """Check that validators end with exactly the reservations of the open trades and orders."""
         if self.context.genesis is None:
             return
         expected = Counter[tuple[str, str]]()
@@ -56,11 +60,15 @@ class DeliveryVersusPayment(MoneyProperty):
         for node, ledger in sorted(end.ledgers.items()):
             if node not in self.context.honest or ledger.height != self.books.counts["blocks"]:
                 continue
-            held = {key[:2]: it for key, it in ledger.balances.items() if key[2] == "reserved"}
+            held = {
+                key[:2]: amount for key, amount in ledger.balances.items() if key[2] == "reserved"
+            }
             for key in sorted({*held, *expected}):
                 if held.get(key, 0) != expected[key]:
-                    found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, expected))
-                    what = Text("ends with {} reserved in {}, but ", found, key[0])
+                    stored, right = (
+                        self.shown(side.get(key, 0), key[1]) for side in (held, expected)
+                    )
+                    what = Text("ends with {} reserved in {}, but ", stored, key[0])
                     what += f"live instructions hold {right}: stranded"
                     self.fail(end.at_us, node, ledger.height, what, STRANDED)
 

@@ -2,14 +2,14 @@
 
 This check compares outcomes, so it can find flaws in the ledger's own rules. Each account must
 receive the coupon on its holding at the record date, plus coupons that it bought, less those that
-it sold. In an auction or offer, the accrued interest in the price shows which coupons the buyer
-paid for. A trade states only its cash, so the day for which it was priced decides: the plan's day,
-or else its settlement date. The chain's own dates can't, because a fault delays the proposal and
-the acceptance, but not the price.
+it sold. In an auction or a fixed-price offer, the accrued interest in the price shows which coupons
+the buyer paid for. A trade states only its cash, so the day for which it was priced decides: the
+day in the scenario's plan, or else its settlement date. The dates on the chain can't decide,
+because a fault delays the proposal and the acceptance, but not the price.
 
-A delivery counts as compared once the coupon of its period is paid. A trade without a known day
-doesn't count, and neither does an account in a forced transfer of coupons. Versions 1 and 2 of the
-ledger's rules allow unfair outcomes, so under them a finding is only a note.
+A delivery is compared once the coupon of its period is paid. Trades without a known day are left
+out, and so are accounts whose coupons were seized. Versions 1 and 2 of the ledger's rules allow
+unfair outcomes, so under them a finding is only a note.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from nodes.ledger.transactions import CouponPay, ForcedTransfer, OfferSettle
 from nodes.ledger.versions import RULES_V3
 
 MAX_FORGONE: Final = 3
-"""The most coupons that a buyer can miss because their record dates precede settlement."""
+"""The maximum number of coupons that a buyer can miss because of their early record dates."""
 
 
 class _Accounts(msgspec.Struct):
@@ -43,13 +43,16 @@ class _Accounts(msgspec.Struct):
     bought: Counter[str] = msgspec.field(default_factory=Counter)
     """Face value bought less sold with the coupon, beyond the holding at the record date."""
     deals: Counter[str] = msgspec.field(default_factory=Counter)
+    """The number of deals that make up ``bought``; each may add a rounding error."""
     received: Counter[str] = msgspec.field(default_factory=Counter)
     """The gross coupon cash that each account received, minus what it passed on."""
     sides: Counter[tuple[str, str]] = msgspec.field(default_factory=Counter)
     """By seller and buyer: the deliveries that were priced for a day in this coupon's period."""
     seized: set[str] = msgspec.field(default_factory=set)
+    """The accounts on either side of a forced transfer that took this coupon along."""
     is_paid: bool = False
     has_old_deals: bool = False
+    """Whether any of the deals was made under versions 1 or 2 of the ledger's rules."""
 
 
 class Economics(MoneyProperty):
@@ -62,7 +65,7 @@ class Economics(MoneyProperty):
         super().__init__(context)
         self._coupons: Final = defaultdict[tuple[str, int], _Accounts](_Accounts)
         self._allotted: Final = defaultdict[str, set[tuple[int, int]]](set)
-        """The distinct (ordered, allotted) of each unsettled offer."""
+        """For each offer that is still settling, the distinct pairs (ordered, allotted)."""
         self._note = ""
         """The first finding that earlier rules versions allowed; it is reported only as a note."""
         self._deals = 0
@@ -74,7 +77,7 @@ class Economics(MoneyProperty):
         for delivery in step.deliveries:
             for key in self._deliver(delivery):
                 touched[key] |= {delivery.seller, delivery.buyer}
-        for income in (it for it in step.income if it.number):
+        for income in (income for income in step.income if income.number):  # 0 is a redemption
             received = self._coupons[income.series, income.number].received
             received[income.payee] += income.gross
             received[income.payer] -= income.gross
@@ -91,7 +94,8 @@ class Economics(MoneyProperty):
             yield from self._judged(self._wrong(key, accounts), self._coupons[key].has_old_deals)
 
     def _deliver(self, deal: Delivery) -> Iterator[tuple[str, int]]:
-        """Record and yield each coupon whose buyer is not the holder on the record date."""
+        """Record and yield each coupon that a deal gives to another account than the one that holds
+        the bonds on its record date."""
         security = self.books.securities[deal.terms.id]
         first = _first_paid_for(deal)
         self._deals += 1
@@ -100,6 +104,8 @@ class Economics(MoneyProperty):
             self._coupons[deal.terms.id, period].sides[deal.seller, deal.buyer] += 1
         for number in {*security.coupons, *range(max(1, first - MAX_FORGONE), first)}:
             is_recorded = number in security.coupons
+            # Either the buyer paid for a coupon that is recorded for the seller, or it didn't pay
+            # for one that will be recorded for the buyer.
             if is_recorded == (number >= first):
                 accounts = self._coupons[deal.terms.id, number]
                 face = deal.face if is_recorded else -deal.face
@@ -116,11 +122,12 @@ class Economics(MoneyProperty):
             return set()
         for account, face in coupon.held.items():
             accounts.received[account] -= coupon_books.earned(security, coupon, face)
-        accounts.received = Counter({it: n for it, n in accounts.received.items() if n})
+        accounts.received = Counter({id_: cash for id_, cash in accounts.received.items() if cash})
         accounts.is_paid = True
         return {*accounts.received, *accounts.bought}
 
     def _wrong(self, key: tuple[str, int], names: set[str]) -> Iterator[str]:
+        """Describe each account in ``names`` that got too much or too little of a paid coupon."""
         books, accounts = self.books, self._coupons[key]
         security = books.securities[key[0]]
         for name in sorted(names - accounts.seized - {""}) if accounts.is_paid else ():
@@ -196,9 +203,8 @@ def _first_paid_for(deal: Delivery) -> int:
 
     def error(number: int) -> tuple[Fraction, bool]:
         price = (deal.clean or 0) + terms.accrued(series, deal.due, number - following)
-        return abs(
-            terms.rounded(series, deal.face * price) - Fraction(deal.cash)
-        ), number != deal.cum.first
+        difference = abs(terms.rounded(series, deal.face * price) - Fraction(deal.cash))
+        return difference, number != deal.cum.first  # a tie goes to the deal's own first coupon
 
     return min(range(following, min(following + MAX_FORGONE, len(dates)) + 1), key=error)
 

@@ -1,14 +1,17 @@
 """Assets move only between verified parties, and within the rules of their series. No movement
 worsens a figure beyond its limit on holders, or breaks a holding period.
 
-The rules cover countries, identity claims, holding limits, transfer windows, approvals, and
-customer data for large payments (the travel rule). An identity claim counts only if a trusted
-issuer made it, and until it expires or that issuer revokes it. An approval is good for one
-transfer. ``holder_limits`` has the rules for the limits on holders.
+A *series* is one bond or token. Its rules cover countries, identity, holding limits and periods,
+limits on transfers per period, and approvals. Large payments between exchanges need customer data
+(the travel rule). A *claim* is an attestation about a party, such as of its identity. It counts
+only if a trusted issuer made it, and until it expires or that issuer revokes it. An *approval* is a
+claim that is good for one transfer.
 
-The check recounts those limits. A series that is merely above one violates no check. A wrong lapse
-at a limit violates ``auctions`` or ``offers``, and a matched trade that waits although it fits
-violates ``no-wrongful-refusal``.
+``holder_limits.py`` has the limits on holders. A series that is merely above one violates no check.
+An allotment that wrongly lapses at a limit violates ``auctions`` or ``offers``, and a matched trade
+that waits although it fits violates ``no-wrongful-refusal``.
+
+The functions yield *objections*: reasons why the ledger should have refused a transaction.
 """
 
 from __future__ import annotations
@@ -50,7 +53,11 @@ class Eligibility(MoneyProperty):
 def valid_claims(books: Books, subject: str, topic: str, scope: str = "") -> list[Claim]:
     """A party's claims on a topic that have not expired."""
     claims, today = books.claims.get((subject, topic, scope), ()), books.today
-    return [it for it in claims if today is None or it.expires is None or today <= it.expires]
+    return [
+        claim
+        for claim in claims
+        if today is None or claim.expires is None or today <= claim.expires
+    ]
 
 
 def is_verified(books: Books, party: Party) -> bool:
@@ -68,9 +75,11 @@ def verified(books: Books, *accounts: Account) -> Objections:
 
 
 def may_receive(books: Books, account: Account) -> Objections:
-    """Report a violation if the account is held at an exchange whose licence doesn't allow it to
+    """Yield an objection if the account is kept at an exchange whose licence doesn't allow it to
     receive client assets."""
     firm = books.keeper_of(account)
+    # With only a no-objection certificate (NOC), an exchange must have registered with goAML, the
+    # system for reporting money laundering.
     if firm is not None and (
         firm.licence not in books.policies.custody_states
         or (firm.licence == "NOC_GRANTED" and not firm.goaml)
@@ -100,7 +109,7 @@ def travel_rule(
     threshold = books.policies.travel_rule_threshold
     if threshold is None or travel_hash or books.is_below(cash.amount, cash.asset, threshold):
         return
-    sending, receiving = (books.keeper_of(books.account(it)) for it in (source, target))
+    sending, receiving = (books.keeper_of(books.account(id_)) for id_ in (source, target))
     if sending is not None and receiving is not None and sending.id != receiving.id:
         yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
 
@@ -155,17 +164,22 @@ def may_transfer(
             books.windows[seller, asset] = (start, sent + amount)
     if series.rules.approval:
         approvals = valid_claims(books, seller, "approval", asset)
-        fitting = [it for it in approvals if it.amount >= amount and (it.buyer or buyer) == buyer]
+        fitting = [
+            claim
+            for claim in approvals
+            if claim.amount >= amount and (claim.buyer or buyer) == buyer
+        ]
         if not fitting:
             what = "{} has no approval to send {} to {}"
             yield Objection(ELIGIBILITY, what, seller, books.shown(amount, asset), buyer)
         elif final and step.succeeded:
-            narrowest = min(fitting, key=lambda it: (not it.buyer, it.amount))
+            narrowest = min(fitting, key=lambda claim: (not claim.buyer, claim.amount))
             books.claims[seller, "approval", asset].remove(narrowest)
 
 
 def _is_protected(books: Books, subject: Party, topic: str) -> bool:
-    """Whether the claim is a supervisor's identity, under rules that let no party end it."""
+    """Whether a claim is about the identity of a supervisor (the ministry, the central bank or a
+    regulator), under ledger rules that let no party end such a claim."""
     is_supervisor = subject.role in ("mof", "sbp", "pvara", "secp")
     return books.rules.independent_claims and is_supervisor and topic == "identity"
 
@@ -174,7 +188,7 @@ def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
     books = step.books
     names = {step.sender, books.party(step.sender).role}
     topics = books.policies.claim_topics
-    if not any(it.topic == body.topic and names.intersection(it.issuers) for it in topics):
+    if not any(topic.topic == body.topic and names.intersection(topic.issuers) for topic in topics):
         yield Objection(ELIGIBILITY, "the sender is not trusted for {}", body.topic)
     if books.rules.independent_claims and body.subject == step.sender:
         yield Objection(ELIGIBILITY, "the sender makes a claim about itself")
@@ -183,13 +197,18 @@ def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
             if old.issuer == step.sender and body.expires < (old.expires or date.max):
                 yield Objection(ELIGIBILITY, "ends the identity of a supervisor sooner")
     if body.buyer:
-        books.party(body.buyer)
+        books.party(body.buyer)  # raises Unknown if there is no such party
     if body.expires and books.today and body.expires < books.today:
         yield Objection(ELIGIBILITY, "the claim has expired already")
     if step.succeeded:
         key = (body.subject, body.topic, body.scope)
+        # A new claim replaces the issuer's earlier ones, except for approvals that are still valid.
         stays = set(valid_claims(books, *key) if body.topic == "approval" else ())
-        kept = [it for it in books.claims.get(key, ()) if it.issuer != step.sender or it in stays]
+        kept = [
+            claim
+            for claim in books.claims.get(key, ())
+            if claim.issuer != step.sender or claim in stays
+        ]
         amount = body.amount or 0
         new = Claim(issuer=step.sender, expires=body.expires, amount=amount, buyer=body.buyer)
         books.claims[key] = [*kept, new]
@@ -203,12 +222,12 @@ def _revoke_claim(step: AuditStep, body: ClaimRevoke) -> Objections:
     if subject.custodian:
         is_registrar = step.sender == subject.custodian
     else:
-        is_registrar = books.party(step.sender).role == "pvara"
+        is_registrar = books.party(step.sender).role == "pvara"  # the licensor of exchanges
     unverifies = body.topic == "identity" and subject.verified and is_registrar
-    if not unverifies and all(it.issuer != step.sender for it in claims):
+    if not unverifies and all(claim.issuer != step.sender for claim in claims):
         yield Objection(ELIGIBILITY, "the sender made no such claim")
     if step.succeeded:
-        books.claims[key] = [it for it in claims if it.issuer != step.sender]
+        books.claims[key] = [claim for claim in claims if claim.issuer != step.sender]
         if unverifies:
             books.parties[subject.id] = replace(subject, verified=False)
 

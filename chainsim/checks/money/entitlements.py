@@ -1,9 +1,12 @@
 """Each coupon payment gives each account exactly the amount to which it is entitled.
 
 An account earns the coupon on its holding at the record date. If a purchase was due by that date
-but settles later, the buyer earns the coupon. A frozen holding earns a frozen coupon. The issuer's
-own accounts earn nothing (nodes/ledger/README.md, "Coupons"). A coupon that is never paid doesn't
-violate this property.
+but settles later, the buyer earns the coupon (a *market claim*). A frozen holding earns a frozen
+coupon. The issuer's own accounts earn nothing (nodes/ledger/README.md, "Coupons"). A coupon that is
+never paid doesn't violate this property.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -49,9 +52,9 @@ class Entitlements(MoneyProperty):
         books = self.books
         return [
             coupon
-            for it in books.securities.values()
-            for coupon in it.coupons.values()
-            if _is_due(books, it, coupon.number)
+            for security in books.securities.values()
+            for coupon in security.coupons.values()
+            if _is_due(books, security, coupon.number)
         ]
 
     def empty(self) -> str:
@@ -71,6 +74,7 @@ def _is_due(books: Books, security: Security, number: int) -> bool:
 
 
 def _is_next(books: Books, security: Security, number: int) -> Objections:
+    """Yield objections unless coupon ``number`` is due, unpaid, and the oldest such coupon."""
     name = f"coupon {number} of {security.terms.id}"
     if number not in security.coupons or not _is_due(books, security, number):
         for check in (COUPONS, ENTITLEMENTS):
@@ -78,7 +82,7 @@ def _is_next(books: Books, security: Security, number: int) -> Objections:
             yield Objection(check, what, name, category=EARLY)
     elif security.coupons[number].is_over:
         yield Objection(COUPONS, "{} has been paid", name)
-    elif any(it.number < number and not it.is_over for it in security.coupons.values()):
+    elif any(other.number < number and not other.is_over for other in security.coupons.values()):
         yield Objection(COUPONS, "{} overtakes an unpaid coupon", name)
 
 
@@ -105,6 +109,7 @@ def _pay(step: AuditStep, body: CouponPay) -> Objections:
         yield Objection(COUPONS, "the coupon is not declared")
     issuer, currency = security.terms.issuer_account, security.terms.currency
     unpaid = coupon_books.unpaid(books, security, coupon)
+    # One transaction pays a page of at most ``limit`` holders, in the order of their ids.
     page = list(islice(unpaid, body.limit))
     total = sum(amount for _, amount in page)
     yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, total)
@@ -133,14 +138,17 @@ def _fix_rate(step: AuditStep, body: RateFixing) -> Objections:
     series, dates = security.terms, terms.periods(security.terms)
     if not series.terms or series.terms.coupon_type != "floating" or body.number >= len(dates):
         raise Unknown(f"{series.id} has no floating coupon {body.number}")
-    rates = {it.number: it.rate_e4 for it in series.terms.fixings or ()}
+    rates = {fixing.number: fixing.rate_e4 for fixing in series.terms.fixings or ()}
     if body.number in rates:
         yield Objection(ENTITLEMENTS, "coupon {} is fixed already", body.number)
+    # A rate may be fixed from 31 days before its period begins until its record date.
     earliest = dates[body.number - 1] - timedelta(days=31)
     if not earliest <= books.day() <= terms.record_day(series, body.number, books.closed):
         yield Objection(ENTITLEMENTS, "coupon {} can't be fixed on {}", body.number, books.day())
     if step.succeeded:
-        fixings = tuple(Fixing(*it) for it in sorted({**rates, body.number: body.rate_e4}.items()))
+        fixings = tuple(
+            Fixing(*pair) for pair in sorted({**rates, body.number: body.rate_e4}.items())
+        )
         security.terms = replace(series, terms=replace(series.terms, fixings=fixings))
 
 

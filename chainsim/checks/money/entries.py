@@ -1,6 +1,11 @@
-"""The entries of the money checks' books: trades, payments, securities, auctions and offers.
+"""The records in the money checks' own model of the market (``books.py``).
 
-Amounts are in minor units.
+They describe trades, queued payments, securities, auctions and fixed-price offers. A *series* is
+one bond, bill or commodity token. A *market claim* is a coupon that a seller must pass to its
+buyer, because the trade was due by the record date but settled later. Long lists of holders or
+orders are settled in *pages*, one per transaction.
+
+Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -22,7 +27,7 @@ from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Series
 
 Orders: TypeAlias = dict[tuple[str, str], int]
-"""(authority, reference) -> the amount that the order freezes; oldest first."""
+"""The freeze orders on one holding, oldest first: (authority, reference) -> frozen amount."""
 
 
 class DebtChange(NamedTuple):
@@ -79,7 +84,7 @@ class Income(NamedTuple):
 
 
 class Trade(msgspec.Struct):
-    """A live delivery-versus-payment instruction."""
+    """A delivery-versus-payment trade that has not yet settled, expired or been cancelled."""
 
     id: str
     series: str
@@ -98,7 +103,7 @@ class Trade(msgspec.Struct):
     cum: Cum | None = None
     accepted_on: date | None = None
     priced_on: date | None = None
-    """The business day for which the plan has set the cash; None if that is unknown."""
+    """The business day for which the scenario computed the price; None if that is unknown."""
     place: int = 0
     """The trade's position in the order of matching."""
 
@@ -133,7 +138,9 @@ class DueCoupon(msgspec.Struct):
     number: int
     recorded: date
     held: dict[str, int]
+    """Account -> its face value on the record date."""
     orders: dict[str, Orders]
+    """Account -> the freeze orders on its holding on the record date."""
     claims: SortedDict[str, int]
     """Net market claims by account; has an entry for every account that may be entitled."""
     declared: bool = False
@@ -154,16 +161,17 @@ class Security(msgspec.Struct):
     trades: dict[str, Trade] = field(default_factory=dict)
     """The live trades in the series."""
     buybacks: list[str] = field(default_factory=list)
+    """The ids of the offers that buy the series back."""
     redeemed: bool = False
     vault: str = ""
     attested: date = date.min
     bars: tuple[str, ...] = ()
     metal: int = 0
-    """Unencumbered fine weight, less what was handed out since its attestation."""
+    """The unencumbered fine weight in the vault, less withdrawals since it was attested."""
     shortfall: int = 0
     """The supply that the vault's last report left uncovered."""
     withdrawn: int = 0
-    """The total that holders have taken out of the vault under rules that count it."""
+    """The total that holders have withdrawn from the vault, counted from rules version 11 on."""
     counted_us: int = 0
     """The time of the last count that the vault reported."""
     halted: bool = False
@@ -195,6 +203,7 @@ class Auction(msgspec.Struct):
     closes_us: int | None
     """The end of bidding, on the clock of ``Books.clock_us``."""
     by_rate: bool
+    """Whether bids quote a rate instead of a price."""
     pricer: terms.Pricer
     """Converts prices and yields for the settlement date, with the coupons known at opening."""
     opened: Series
@@ -229,7 +238,8 @@ class Share(msgspec.Struct, gc=False):
     reserved: int
     failure: Literal["cancelled", "lapsed", "overruled"] | None = None
     code: str = ""
-    """The code of a lapse, or the type of the authority's transaction that overruled the order."""
+    """The ledger's error code if the allotment lapsed, or the type of the authority's transaction
+    (such as a freeze) that overruled the order."""
 
 
 class Offer(msgspec.Struct):
@@ -245,11 +255,14 @@ class Offer(msgspec.Struct):
     status: str = "OPEN"
     orders: SortedDict[str, Placed] = field(default_factory=SortedDict)
     demand: int = 0
+    """The face value of all orders."""
     served: int = 0
+    """The face value of the orders that pages have dealt with so far."""
     was_closed: bool = False
     ended: list[Share] = field(default_factory=list)
-    """Allotments that have settled or failed, until the register of obligations takes them."""
+    """Allotments that have settled or failed, until the report's list of obligations reads them."""
     raised: set[str] | None = None
-    """The accounts whose share is rounded up; None unless it closed under rules version 3."""
+    """The accounts whose scaled order is rounded up. None until the offer closes, and under rules
+    before version 3."""
     whole: int | None = None
     """The amount that counts as 100 % for limits on holders; None until a page has needed it."""

@@ -1,7 +1,11 @@
-"""A halted series is not issued, bought back or passed to another owner, except by a seizure.
+"""The audit's rules for trading halts; they belong to the check ``restraints``.
 
-``eligibility.may_transfer`` covers what moves between owners, also at the end of a block. This
-module has the requests that open or advance a deal, and the two orders themselves.
+An authority can halt a *series* (one bond or token) and resume it. While it is halted, it is not
+issued, bought back or passed to another owner, except by a seizure. The functions here yield
+*objections*, reasons why the ledger should have refused a transaction.
+
+This module covers SERIES_HALT, SERIES_RESUME, and the requests that open or advance a deal.
+``eligibility.may_transfer`` covers the movements between owners.
 """
 
 from __future__ import annotations
@@ -37,11 +41,11 @@ def may_deal(step: AuditStep) -> Objections:
 
 
 def _order(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections:
-    security, halts = step.books.security(body.series), isinstance(body, tx.SeriesHalt)
-    if security.halted == halts:
-        yield Objection(RESTRAINTS, "{} is {}", body.series, "halted" if halts else "not halted")
+    security, is_halt = step.books.security(body.series), isinstance(body, tx.SeriesHalt)
+    if security.halted == is_halt:
+        yield Objection(RESTRAINTS, "{} is {}", body.series, "halted" if is_halt else "not halted")
     if step.succeeded:
-        security.halted = halts
+        security.halted = is_halt
 
 
 RULES: Final[dict[type, Rule]] = {tx.SeriesHalt: _order, tx.SeriesResume: _order}

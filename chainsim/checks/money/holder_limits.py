@@ -1,8 +1,12 @@
-"""The audit's rules for the limits on a series' holders, under the ``eligibility`` property.
+"""The audit's rules for the limits on who holds a series (a bond or token), under ``eligibility``.
 
-They judge movements, and not states. A series may be above a limit, after a tightening, a seizure
-or a fall of its supply. A movement is forbidden if it makes a figure worse, and leaves that figure
-beyond its limit. The figures come from the books' own ``Census``, which follows the postings.
+A series may limit the share held abroad, the share of one investor and the number of investors, and
+may set a holding period. The functions here yield *objections*, reasons why the ledger should have
+refused a transaction. Their figures come from the audit's own count of owners, the ``Census``.
+
+They judge movements, not states. A series may be above a limit after a tightening, a seizure or a
+fall of its supply. A movement is forbidden only if it makes a figure worse, and leaves that figure
+beyond its limit.
 """
 
 from __future__ import annotations
@@ -42,20 +46,20 @@ def may_pass(books: Books, security: Security, seller: str, buyer: str, amount: 
 
 
 def may_part_with(books: Books, security: Security, seller: str, amount: int) -> Objections:
-    """Yield an objection if an investor would keep less than it is still bound to keep."""
+    """Yield an objection if a sale takes securities that are still in their holding period."""
     if security.census is None:
         return
-    bound = sum(books.running_periods(security, seller).values())
-    if bound and security.census.owned.get(seller, 0) - amount < bound:
+    locked = sum(books.running_periods(security, seller).values())
+    if locked and security.census.owned.get(seller, 0) - amount < locked:
         what = "{} must keep {} until the end of its holding period"
-        yield Objection(ELIGIBILITY, what, seller, books.shown(bound, security.terms.id))
+        yield Objection(ELIGIBILITY, what, seller, books.shown(locked, security.terms.id))
 
 
 class Issue:
-    """Judges the allotments of one transaction in turn, each after those that were delivered."""
+    """Judges the allotments of one issue in turn; each delivered one counts against the next."""
 
     def __init__(self, books: Books, security: Security, whole: int) -> None:
-        """``whole`` is the amount that counts as 100 %."""
+        """``whole`` is the amount that counts as 100 % for the limits on shares."""
         self._books: Final = books
         self._series: Final = security.terms
         self._whole: Final = whole
@@ -70,7 +74,7 @@ class Issue:
         yield from _worsened(self._books, self._series, self._census, after, buyer.id, self._whole)
 
     def deliver(self, account: str, amount: int) -> None:
-        """Let an allotment use up headroom."""
+        """Count an allotment as delivered, so that it uses up room under the limits."""
         if self._census is not None:
             self._census.add(self._books.owner_of(account), amount)
 
@@ -78,12 +82,14 @@ class Issue:
 def _worsened(
     books: Books, series: Series, before: Census, after: Census, buyer: str, whole: int
 ) -> Objections:
+    """Yield an objection for each figure that grows from ``before`` to beyond its limit."""
     rules = series.rules
 
     def exceeds(amount: int, limit_e4: int | UnsetType) -> bool:
         if limit_e4 is UNSET:
             return False
-        # An offer keeps its ``whole`` while other sales go on, but 100 % must still allow all.
+        # A limit of 100 % (PAR_E4) always passes. An offer fixes its ``whole`` early, so other
+        # sales can push a holding above it.
         return limit_e4 < terms.PAR_E4 and amount > whole * Fraction(limit_e4, terms.PAR_E4)
 
     def part(amount: int) -> str:
@@ -113,6 +119,7 @@ def _restrict(step: AuditStep, body: SeriesRestrict) -> Objections:
     if security.redeemed:
         yield Objection(SECURITIES, "{} is redeemed", body.series)
     rules = security.terms.rules
+    # The transaction leaves a limit unchanged with UNSET, and lifts it with None.
     for name in LIMIT_FIELDS:
         stated = getattr(body, name)
         if stated is None:

@@ -1,6 +1,10 @@
-"""Opens the books of a successor chain from the state that it inherits.
+"""Loads the ledger state that a successor chain inherits into the audit's model, the *books*.
 
-That state is taken as given, like any genesis. Its history is judged with the predecessor's traces.
+After a recovery, a new chain (the *successor*) starts from the last state of the old one. That
+state is taken as given, like any genesis; its history is judged with the old chain's traces.
+
+The state is a mapping whose keys are tuples that begin with the kind of entry, such as ``("freeze",
+account, asset)``. Each private function below loads the kinds of one subject.
 """
 
 from __future__ import annotations
@@ -32,6 +36,7 @@ from nodes.ledger.transactions import Bid, Leg, Money, OfferOpen, PaymentQueue
 from nodes.ledger.values.records import Order, Stopped
 
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
+"""The statuses of a trade that has not ended."""
 
 Entries = defaultdict[str, dict[tuple[str, ...], Any]]
 """The inherited state: for each kind of entry, its values by the rest of their key."""
@@ -57,6 +62,7 @@ def _leg(lot: Any) -> Leg:
 
 
 def _cum(books: Books, deal: Any) -> Cum:
+    """The first coupon that the buyer gets in a stored trade, auction or offer."""
     series = books.securities[deal.series].terms
     first = deal.first_coupon or books.cum(series, deal.settlement_date).first
     return Cum(first, binds=bool(deal.first_coupon))
@@ -90,17 +96,19 @@ def _parties(books: Books, entries: Entries) -> None:
     books.approved.update(digest for (digest,) in entries["approved"])
     books.barred.update(id_ for (id_,) in entries["barred"])
     books.voting_keys.update(key for (key,) in entries["validator-key"])
-    books.revoked.update(id_ for it in entries["removals"].values() for id_ in it.validators)
-    for (subject, topic, scope), it in entries["claim"].items():
-        books.claims[subject, topic, scope] = list(it.claims)
-    for (owner, series), it in entries["window"].items():
-        books.windows[owner, series] = (it.start, it.sent)
-    for (account, asset), it in entries["freeze"].items():
-        books.orders[account, asset] = _orders(it.orders)
-    for (kind, id_), it in entries["frozen"].items():
-        books.full_freezes[(id_, "") if kind == "account" else ("", id_)] = set(_orders(it.orders))
-    for (id_,), it in entries["minter"].items():
-        books.minters[id_] = dict(it.limits)
+    for removals in entries["removals"].values():
+        books.revoked.update(removals.validators)
+    for (subject, topic, scope), stored in entries["claim"].items():
+        books.claims[subject, topic, scope] = list(stored.claims)
+    for (owner, series), window in entries["window"].items():
+        books.windows[owner, series] = (window.start, window.sent)
+    for (account, asset), freeze in entries["freeze"].items():
+        books.orders[account, asset] = _orders(freeze.orders)
+    for (kind, id_), freeze in entries["frozen"].items():
+        target = (id_, "") if kind == "account" else ("", id_)
+        books.full_freezes[target] = set(_orders(freeze.orders))
+    for (id_,), minter in entries["minter"].items():
+        books.minters[id_] = dict(minter.limits)
 
 
 def _securities(books: Books, entries: Entries) -> None:
@@ -111,14 +119,17 @@ def _securities(books: Books, entries: Entries) -> None:
     # The counts of holders are not inherited: the books take their own census of the balances.
     for (owner, id_), locks in entries["locks"].items():
         books.securities[id_].holding_periods[owner] = dict(locks.lots)
-    for (id_,), it in entries["attestation"].items():
+    for (id_,), stock in entries["attestation"].items():
         security = books.securities[id_]
-        security.vault, security.attested, security.metal = it.vault, it.date, it.fine_units
-        security.bars, security.shortfall = it.bars, it.shortfall or 0
-        security.withdrawn, security.counted_us = it.redeemed or 0, it.counted_us or 0
+        security.vault, security.attested = stock.vault, stock.date
+        security.metal = stock.fine_units
+        security.bars, security.shortfall = stock.bars, stock.shortfall or 0
+        security.withdrawn, security.counted_us = stock.redeemed or 0, stock.counted_us or 0
     books.bars.update((serial, series) for (serial,), series in entries["bar"].items())
     books.backs.update((asset, series) for (asset,), series in entries["backs"].items())
-    books.discounts.update({(at, asset): it for (at, asset), it in entries["discount"].items()})
+    books.discounts.update(
+        {(account, asset): amount for (account, asset), amount in entries["discount"].items()}
+    )
     for (id_,), collateral in entries["collateral"].items():
         books.collateral[id_] = (collateral.value_e4, collateral.haircut_e4)
     for (bank, currency), debt in entries["debt"].items():
@@ -141,10 +152,10 @@ def _coupons(books: Books, entries: Entries) -> None:
             if books.today is None or day >= books.today:
                 break
             coupon_books.record(books, security, number, day, with_claims=False)
-    for it in entries["coupon"].values():
-        paid = DueCoupon(it.number, it.record_date, {}, {}, SortedDict())
-        coupon = books.securities[it.series].coupons.setdefault(it.number, paid)
-        coupon.declared, coupon.last, coupon.is_over = True, it.last, it.paid_on is not None
+    for stored in entries["coupon"].values():
+        paid = DueCoupon(stored.number, stored.record_date, {}, {}, SortedDict())
+        coupon = books.securities[stored.series].coupons.setdefault(stored.number, paid)
+        coupon.declared, coupon.last, coupon.is_over = True, stored.last, stored.paid_on is not None
     for (id_, place, account), recorded in entries["recorded"].items():
         if due := books.securities[id_].coupons.get(int(place)):
             note = entries["income"].get((id_, place, account))
@@ -156,119 +167,127 @@ def _coupons(books: Books, entries: Entries) -> None:
 
 def _trades(books: Books, entries: Entries) -> None:
     books.trade_ids.update(id_ for (id_,) in entries["dvp"])
-    for it in (it for it in entries["dvp"].values() if it.status in LIVE):
+    live = [stored for stored in entries["dvp"].values() if stored.status in LIVE]
+    for stored in live:
+        has_coupons = stored.settlement_date and stored.series in books.securities
         trade = Trade(
-            id=it.id,
-            series=it.series,
-            proposer=it.proposer,
-            counterparty=it.counterparty,
-            delivery=_leg(it.delivery),
-            payment=_leg(it.payment),
-            deadline_us=it.clock_us,
-            due=it.settlement_date or None,
-            accepted=it.status == "ACCEPTED",
-            face=it.delivery.amount,
-            cum=_cum(books, it) if it.settlement_date and it.series in books.securities else None,
-            accepted_on=it.matched_on or books.today,
+            id=stored.id,
+            series=stored.series,
+            proposer=stored.proposer,
+            counterparty=stored.counterparty,
+            delivery=_leg(stored.delivery),
+            payment=_leg(stored.payment),
+            deadline_us=stored.clock_us,
+            due=stored.settlement_date or None,
+            accepted=stored.status == "ACCEPTED",
+            face=stored.delivery.amount,
+            cum=_cum(books, stored) if has_coupons else None,
+            accepted_on=stored.matched_on or books.today,
         )
         books.open_trade(trade)
-    matched = (it for it in entries["dvp"].values() if it.status in LIVE and it.arrival)
-    for it in sorted(matched, key=lambda it: it.arrival):
-        books.match_trade(books.trades[it.id], it.arrival.time_us, it.matched_on)
-    for (id_,), it in entries["market-claims"].items():
-        books.trades[id_].claims = {claim.number: claim.amount for claim in it.claims}
+    matched = (stored for stored in live if stored.arrival)
+    for stored in sorted(matched, key=lambda stored: stored.arrival):
+        books.match_trade(books.trades[stored.id], stored.arrival.time_us, stored.matched_on)
+    for (id_,), stored in entries["market-claims"].items():
+        books.trades[id_].claims = {claim.number: claim.amount for claim in stored.claims}
         books.claiming[id_] = books.trades[id_]
     books.payment_ids.update(id_ for (id_,) in entries["payment"])
-    queued = (it for it in entries["payment"].values() if it.status == "QUEUED")
-    for it in sorted(queued, key=lambda it: it.arrival):
-        leg = _leg(it.lot)
+    queued = (stored for stored in entries["payment"].values() if stored.status == "QUEUED")
+    for stored in sorted(queued, key=lambda stored: stored.arrival):
+        leg = _leg(stored.lot)
         order = PaymentQueue(
             source=leg.source,
             target=leg.target,
             amount=leg.amount,
-            deadline_us=it.deadline_us,
-            urgent=it.urgent,
+            deadline_us=stored.deadline_us,
+            urgent=stored.urgent,
         )
-        books.queue_payment(it.id, QueuedPayment(it.payer, order, it.arrival.time_us, it.clock_us))
+        payment = QueuedPayment(stored.payer, order, stored.arrival.time_us, stored.clock_us)
+        books.queue_payment(stored.id, payment)
     for key, count in entries["queue"].items():
-        if key:
+        if key:  # the empty key holds the totals of all parties
             books.entered[key[0]] = count.entered
             books.count_waiting(key[0], count.waiting)
 
 
 def _auctions(books: Books, entries: Entries) -> None:
-    for it in entries["auction"].values():
-        security = books.securities[it.series]
-        ex_coupons, fixings = astuple(it.basis) if it.basis else (0, ())
+    for stored in entries["auction"].values():
+        security = books.securities[stored.series]
+        ex_coupons, fixings = astuple(stored.basis) if stored.basis else (0, ())
         series = security.terms
         if series.terms and series.terms.fixings:
             series = replace(series, terms=replace(series.terms, fixings=fixings))
-        books.auctions[it.id] = Auction(
+        closes_us = stored.closes_at_us
+        books.auctions[stored.id] = Auction(
             security=security,
-            target=it.target,
-            day=it.date,
-            due=it.settlement_date,
-            closes_us=None if it.closes_at_us is None else it.closes_at_us - (it.stopped_us or 0),
-            by_rate=it.by_rate,
+            target=stored.target,
+            day=stored.date,
+            due=stored.settlement_date,
+            closes_us=None if closes_us is None else closes_us - (stored.stopped_us or 0),
+            by_rate=stored.by_rate,
             pricer=terms.Pricer(
-                series, it.settlement_date, ex_coupons, exact=bool(it.first_coupon)
+                series, stored.settlement_date, ex_coupons, exact=bool(stored.first_coupon)
             ),
             opened=series,
-            cum=_cum(books, it),
-            status=it.status.lower(),
-            cutoff_e4=it.cutoff_e4,
-            amount=it.amount,
-            average_e4=it.ncb_price_e4,
+            cum=_cum(books, stored),
+            status=stored.status.lower(),
+            cutoff_e4=stored.cutoff_e4,
+            amount=stored.amount,
+            average_e4=stored.ncb_price_e4,
         )
     for (id_, dealer, reference), digest in entries["commitment"].items():
         books.auctions[id_].commitments[dealer, int(reference)] = bytes.fromhex(digest)
-    for (id_, _), it in entries["bid"].items():
+    for (id_, _), stored in entries["bid"].items():
         bid = Bid(
             auction=id_,
-            reference=it.reference,
-            amount=it.amount,
-            cash_account=it.cash_account,
-            securities_account=it.securities_account,
-            price_e4=it.price_e4,
-            rate_e4=it.rate_e4,
+            reference=stored.reference,
+            amount=stored.amount,
+            cash_account=stored.cash_account,
+            securities_account=stored.securities_account,
+            price_e4=stored.price_e4,
+            rate_e4=stored.rate_e4,
         )
-        worth = it.price_e4 if it.rate_e4 is None else -it.rate_e4
-        entry = BookEntry(it.number, it.dealer, it.investor, bid, worth, it.allotted)
-        books.auctions[id_].entries[it.dealer, it.reference] = entry
+        worth = stored.price_e4 if stored.rate_e4 is None else -stored.rate_e4
+        entry = BookEntry(
+            stored.number, stored.dealer, stored.investor, bid, worth, stored.allotted
+        )
+        books.auctions[id_].entries[stored.dealer, stored.reference] = entry
 
 
 def _offers(books: Books, entries: Entries) -> None:
-    for it in entries["offer"].values():
+    for record in entries["offer"].values():
         opening = OfferOpen(
-            id=it.id,
-            amount=Money(it.series, it.size),
-            price_e4=it.price_e4,
-            settlement_date=it.settlement_date,
-            buyback=it.buyback,
-            exchanges=it.exchanges,
-            minimum=it.minimum and Money(it.series, it.minimum),
-            increment=it.increment and Money(it.series, it.increment),
-            direct=it.direct,
+            id=record.id,
+            amount=Money(record.series, record.size),
+            price_e4=record.price_e4,
+            settlement_date=record.settlement_date,
+            buyback=record.buyback,
+            exchanges=record.exchanges,
+            minimum=record.minimum and Money(record.series, record.minimum),
+            increment=record.increment and Money(record.series, record.increment),
+            direct=record.direct,
         )
-        books.offers[it.id] = Offer(
+        books.offers[record.id] = Offer(
             terms=opening,
-            security=books.securities[it.series],
-            price=offers.clean_price(books, opening) + Fraction(*it.accrued_e4) / terms.PAR_E4,
-            opened=books.securities[it.series].terms,
-            cum=_cum(books, it),
-            status=it.status,
-            demand=it.demand,
-            served=it.served,
-            was_closed=it.status == "CLOSED",
-            raised=set() if it.last_raised else None,
-            whole=None if it.base is UNSET else it.base,
+            security=books.securities[record.series],
+            price=offers.clean_price(books, opening) + Fraction(*record.accrued_e4) / terms.PAR_E4,
+            opened=books.securities[record.series].terms,
+            cum=_cum(books, record),
+            status=record.status,
+            demand=record.demand,
+            served=record.served,
+            was_closed=record.status == "CLOSED",
+            raised=set() if record.last_raised else None,
+            whole=None if record.base is UNSET else record.base,
         )
-        if it.buyback:
-            books.securities[it.series].buybacks.append(it.id)
-    for (id_, account), it in entries["placement"].items():
+        if record.buyback:
+            books.securities[record.series].buybacks.append(record.id)
+    for (id_, account), placement in entries["placement"].items():
         offer, stored = books.offers[id_], entries["offer"][id_,]
-        offer.orders[account] = Placed(*astuple(it))
+        offer.orders[account] = Placed(*astuple(placement))
         books.offers_of[account].append(id_)
         if offer.raised is not None:
-            rank = stored.rank(account, it.amount, offer.security.terms.denomination)
-            offer.raised.update([account] if rank <= stored.last_raised else [])
+            # The ledger stores only the rank of the last order that is rounded up.
+            rank = stored.rank(account, placement.amount, offer.security.terms.denomination)
+            if rank <= stored.last_raised:
+                offer.raised.add(account)

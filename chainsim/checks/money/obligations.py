@@ -1,10 +1,12 @@
 """Settled obligations equal the cash that moved, and cash for securities needs an obligation.
 
-An obligation is an amount that one account owes another. Each receipt must move exactly the cash of
-the obligations that it settles, with any tax going to the tax authority. A refund equals the
-reserved cash that is released. Only transfers, seizures, minting and burning move cash without an
-obligation. Under rules versions 1 and 2, a difference is a note and no violation
-(nodes/ledger/README.md, "Obligations").
+An *obligation* is an amount that one account owes another, such as a coupon or the price of a
+trade. Each receipt must move exactly the cash of the obligations that it settles, with any tax
+going to the tax authority. A refund equals the reserved cash that is released. Only transfers,
+seizures, minting and burning move cash without an obligation. Under versions 1 and 2 of the
+ledger's rules, a difference is a note and no violation (nodes/ledger/README.md, "Obligations").
+
+The code that lists a run's obligations calls ``SettledObligations.compare`` for each receipt.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ from nodes.ledger.transactions import types_with
 from nodes.ledger.values.receipts import NETTING, PAYMENT_SETTLE, Receipt
 
 WITHOUT_OBLIGATION: Final = frozenset((*types_with("payment"), "FORCED_TRANSFER"))
+"""The transaction types that may move cash without an obligation."""
 
 Tally: TypeAlias = defaultdict[tuple[str, str], int]
 """Minor units by (account, currency)."""
@@ -56,8 +59,10 @@ class SettledObligations(MoneyProperty):
         super().__init__(context)
         self._settled = 0
         self.excused: list[str] = []
+        """The differences that earlier versions of the ledger's rules allow."""
         self._open: tuple[Executed, Receipt, Cash] | None = None
-        """The NETTING receipt whose payments' own receipts have not all followed yet."""
+        """A NETTING receipt that awaits its comparison. It posts the net cash of several queued
+        payments, whose obligations follow in PAYMENT_SETTLE receipts."""
 
     def compare(self, record: Executed, receipt: Receipt, cash: Cash) -> None:
         """Check a successful receipt's postings against the cash of the obligations it settles."""
@@ -73,6 +78,7 @@ class SettledObligations(MoneyProperty):
             self._judge(record, receipt, cash)
 
     def catch_up(self) -> None:
+        """Judge the last NETTING receipt, if one still awaits its comparison."""
         if self._open:
             self._judge(*self._open)
             self._open = None
@@ -89,26 +95,26 @@ class SettledObligations(MoneyProperty):
 
     def _differences(self, receipt: Receipt, cash: Cash) -> Iterator[str]:
         posted, currencies = Cash(), self.books.genesis.currencies
-        for it in receipt.postings:
-            if it.asset in currencies:
-                posted.moved[it.account, it.asset] += it.delta
-                if it.partition == "reserved":
-                    posted.unreserved[it.account, it.asset] -= it.delta
+        for posting in receipt.postings:
+            if posting.asset in currencies:
+                posted.moved[posting.account, posting.asset] += posting.delta
+                if posting.partition == "reserved":
+                    posted.unreserved[posting.account, posting.asset] -= posting.delta
         for change in self.books.debt_changes:
             if change.receipt is receipt:  # Credit is minted and burned, also within a redemption.
                 posted.moved[change.account, change.currency] -= change.amount
         if receipt.type not in WITHOUT_OBLIGATION:
-            for account, found, owed in self._unequal(posted.moved, cash.moved):
-                yield f"changes the cash of {account} by {found}, but its obligations by {owed}"
+            for account, moved, owed in self._unequal(posted.moved, cash.moved):
+                yield f"changes the cash of {account} by {moved}, but its obligations by {owed}"
         if receipt.type != "OFFER_SETTLE":  # an authority's order may release trades as well
             for key in list(posted.unreserved):
                 posted.unreserved[key] = min(max(posted.unreserved[key], 0), cash.unreserved[key])
-        for account, found, owed in self._unequal(posted.unreserved, cash.unreserved):
-            yield f"releases {found} of {account}, but its allotment and refund are {owed}"
+        for account, moved, owed in self._unequal(posted.unreserved, cash.unreserved):
+            yield f"releases {moved} of {account}, but its allotment and refund are {owed}"
 
     def _unequal(self, posted: Tally, owed: Tally) -> Iterator[tuple[str, str, str]]:
         """Yield (account, posted amount, owed amount) for each account where the amounts differ."""
-        for key in sorted(it for it in {*posted, *owed} if posted[it] != owed[it]):
+        for key in sorted(key for key in {*posted, *owed} if posted[key] != owed[key]):
             yield key[0], self.shown(posted[key], key[1]), self.shown(owed[key], key[1])
 
     def empty(self) -> str:
@@ -129,7 +135,7 @@ class SettledObligations(MoneyProperty):
             yield f"under rules before version 3, {self.excused[0]}{more}"
         for id_, security in self.books.securities.items():
             if terms.term(security.terms, "coupon_type") == "floating":
-                fixed = {it.number for it in terms.term(security.terms, "fixings")}
-                if missing := [str(it) for it in security.coupons if it not in fixed]:
+                fixed = {fixing.number for fixing in terms.term(security.terms, "fixings")}
+                if missing := [str(number) for number in security.coupons if number not in fixed]:
                     coupons = f"coupon{'s' * (len(missing) > 1)} {', '.join(missing)} of {id_}"
                     yield f"the rate fixing for {coupons} is missing, so the previous rate applies"

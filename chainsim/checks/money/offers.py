@@ -1,9 +1,14 @@
 """Fixed-price offers allot, charge and refund exactly what their orders and terms demand.
 
-An order must come from the account's owner or custodian. Subscriptions must go through a licensed
-exchange or a bank. Oversubscribed orders are scaled to whole units. An allotment lapses if and only
-if its accounts may not take part, or if the series has matured or reached a limit. A buy-back
-cancels what it buys (nodes/ledger/README.md, "Fixed-price offers").
+In an *offer*, the issuer sells securities to subscribers, or buys back tendered ones, at a fixed
+price. An order must come from the account's owner or custodian. Subscriptions must go through a
+licensed exchange (role "vasp") or a bank ("dealer"). Oversubscribed orders are scaled to whole
+units, and are settled in *pages*, one per transaction. An allotment lapses if and only if its
+accounts may not take part, or if the series has matured or reached a limit. A buy-back cancels what
+it buys (nodes/ledger/README.md, "Fixed-price offers").
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -72,6 +77,7 @@ def clean_price(books: Books, body: OfferOpen) -> Fraction:
     """The price of one minor unit of face value, or of 0.001 ounce, in minor units of cash."""
     series = books.security(body.amount.asset).terms
     if series.metal:
+        # The price is per ounce and scaled by 10^4, and an ounce has 10^3 units.
         return Fraction(body.price_e4 * books.minor_per_unit(series.currency), 10**7)
     return Fraction(body.price_e4, terms.PAR_E4)
 
@@ -85,13 +91,14 @@ def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
 
 def _takes_orders(books: Books, body: OfferOpen) -> bool:
     """Whether today is a day on which an offer may open and take orders."""
-    if body.direct:
+    if body.direct:  # takes orders on its settlement date and the next business day
         return books.day(-1) <= body.settlement_date <= books.day()
     return books.day() < body.settlement_date
 
 
 def _includes_unpayable_coupon(books: Books, security: Security, due: date) -> bool:
-    """Whether a sale of ``due`` includes a coupon from before its series was on the ledger."""
+    """Whether a sale that settles on ``due`` includes a coupon that will never be paid, because its
+    record date passed before the series was on the ledger."""
     series = security.terms
     number = terms.first_coupon(series, due, books.closed)
     if number >= len(terms.periods(series)) or number in security.coupons:
@@ -122,7 +129,7 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
     if {books.party(id_).role for id_ in body.exchanges} - distributors:
         yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
     units = [series.id] if series.metal else [series.id, series.currency]
-    for limit in (it for it in (body.minimum, body.increment) if it):
+    for limit in filter(None, (body.minimum, body.increment)):
         yield from eligibility.whole_units(books, series.id, limit.amount)
         if limit.amount > size or limit.asset not in units:
             yield Objection(OFFERS, "the minimum or increment doesn't fit the offer")
@@ -134,7 +141,8 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
     if step.succeeded:
         price, cum = unit_price(books, body, due), books.cum(series, due)
         books.offers[body.id] = Offer(body, security, price, series, cum)
-        security.buybacks += [body.id] if body.buyback else []
+        if body.buyback:
+            security.buybacks.append(body.id)
 
 
 def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
@@ -148,8 +156,9 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         yield Objection(OFFERS, "the order is late")
     if face > min(offer.terms.amount.amount, MAX_SUPPLY - offer.demand):
         yield Objection(OFFERS, "the order exceeds the offer")
-    least, stride = (it.amount if it else 0 for it in (offer.terms.minimum, offer.terms.increment))
-    if face not in range(least, face + 1, stride or 1):
+    limits = offer.terms.minimum, offer.terms.increment
+    minimum, increment = (limit.amount if limit else 0 for limit in limits)
+    if face not in range(minimum, face + 1, increment or 1):
         yield Objection(OFFERS, "the order is below the minimum, or between two increments")
     yield from eligibility.whole_units(books, series.id, face)
     yield from eligibility.verified(books, cash, holding)
@@ -158,8 +167,8 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         yield Objection(CONSENT, "{} and {} didn't both place the order", cash.owner, holding.owner)
     if books.is_issuers(offer.security, cash.id):
         yield Objection(OFFERS, "the issuer takes part in its own offer")
-    through = holding.custodian or (holding.owner if books.rules.banks_subscribe else "")
-    if through not in (offer.terms.exchanges or (through,)):
+    distributor = holding.custodian or (holding.owner if books.rules.banks_subscribe else "")
+    if distributor not in (offer.terms.exchanges or (distributor,)):
         yield Objection(OFFERS, "{} is not kept by a distributor of the offer", holding.id)
     if sells:
         source, placed = holding.id, Placed(face, series.id, face, cash.id)
@@ -168,11 +177,11 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         price = terms.rounded(series, face * offer.price)
         source, placed = cash.id, Placed(face, series.currency, price, holding.id)
         keeper = books.parties.get(
-            through if books.rules.exchanges_subscribe else holding.custodian
+            distributor if books.rules.exchanges_subscribe else holding.custodian
         )
         is_licensed = keeper is not None and (keeper.role, keeper.licence) == ("vasp", "LICENSED")
         banks_may = books.rules.banks_subscribe
-        if not is_licensed and not (banks_may and books.party(through).role == "dealer"):
+        if not is_licensed and not (banks_may and books.party(distributor).role == "dealer"):
             yield Objection(RESTRAINTS, "no licensed exchange or bank keeps {}", holding.id)
         yield from eligibility.may_hold(step, series, holding.owner, face)
     if source in offer.orders:
@@ -198,6 +207,7 @@ def _close(step: AuditStep, body: OfferClose) -> Objections:
 
 
 def _exact_units(offer: Offer, account: str) -> Fraction:
+    """An order's pro-rata share of the offer, in denominations, before rounding."""
     size, unit = offer.terms.amount.amount, offer.security.terms.denomination
     return Fraction(offer.orders[account].face * size, max(size, offer.demand) * unit)
 
@@ -217,6 +227,7 @@ def _allotments(offer: Offer, accounts: list[str]) -> Iterator[tuple[str, int]]:
         for account in accounts:
             yield account, (floor(_exact_units(offer, account)) + (account in raised)) * unit
         return
+    # Rules before version 3 round the running total of the orders down, in the order of their ids.
     ratio = Fraction(
         size if offer.was_closed or offer.status == "OPEN" else 0, max(size, offer.demand)
     )
@@ -245,6 +256,7 @@ def _has_matured(books: Books, offer: Offer) -> bool:
 
 
 def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
+    """Whether the allotment of ``face`` to the order of account ``source`` must lapse."""
     books, target = step.books, offer.orders[source].target
     if _has_matured(books, offer) or books.is_frozen(source):
         return True
@@ -262,8 +274,11 @@ def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) 
 
 
 def _whole(books: Books, offer: Offer) -> int | None:
-    """The amount that counts as 100 % for limits on holders: what is outstanding at the first page
-    under a limit, and all that the offer has yet to allot. So the size of pages doesn't matter."""
+    """The amount that counts as 100 % for the limits on holders; None if no limit applies.
+
+    It is the supply plus all that the offer has yet to allot. The first page under a limit fixes
+    it, so that the size of the pages doesn't matter.
+    """
     if offer.whole is not None or offer.terms.buyback or offer.security.census is None:
         return offer.whole
     allotted = sum(face for _, face in _allotments(offer, list(offer.orders)))
@@ -291,7 +306,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         step.shift(source, placed.asset, placed.reserved, "reserved", "free")
         face = 0
         ended.append(share)
-        step.allotted.extend([] if is_cancelled else [(placed.face, share.face)])
+        if not is_cancelled:
+            step.allotted.append((placed.face, share.face))
         if share.face:
             if is_cancelled or _lapses(step, offer, source, share.face, settled):
                 share.failure = "cancelled" if is_cancelled else "lapsed"

@@ -1,9 +1,9 @@
 """Outstanding securities stay within the programme cap, recomputed in exact fractions of a cent.
 
 An issue is valued in US cents at the chain's latest exchange rate and metal price, which must be
-recent enough. Transferred securities keep that value, and burned ones stop counting. The total that
-the ledger reports may differ from the check's total by a cent per rounding (ledger invariant 4). A
-passing check shows the ledger's total.
+recent enough. Transferred securities keep that value, and burned ones stop counting. The check
+computes in exact fractions, so the ledger's total may differ from its own by one cent per rounding
+(ledger invariant 4). A passing check shows the ledger's total.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ class ProgrammeCap(MoneyProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._highest = 0
+        """The highest total that the ledger has reported, in US cents."""
 
     def empty(self) -> str:
         if not self.books.policies.has_cap:
@@ -52,7 +53,7 @@ class ProgrammeCap(MoneyProperty):
     def _outside(self) -> str:
         """A remark on the opening holdings that the figure leaves out; empty if there are none."""
         books = self.books
-        unrated = {it.asset for it in books.genesis.balances if not it.fx_rate_e4}
+        unrated = {balance.asset for balance in books.genesis.balances if not balance.fx_rate_e4}
         series = sorted(unrated & books.securities.keys())
         named = ", ".join(series) if len(series) <= 3 else f"{len(series)} series"
         return f"; opening holdings of {named} don't count without per_usd" if series else ""
@@ -76,6 +77,8 @@ class ProgrammeCap(MoneyProperty):
     def _move(self, step: AuditStep, asset: str, moved: Counter[str]) -> None:
         """Update each account's US-cent share of the programme after an issue or transfer."""
         books = self.books
+        # ``value`` collects what is newly issued and what the senders give up. The receivers share
+        # it.
         value = Fraction(step.unit_cents * max(0, moved.total()))
         for account, delta in moved.items():
             if delta < 0:
@@ -84,7 +87,7 @@ class ProgrammeCap(MoneyProperty):
                 books.cents[account, asset] -= share
                 books.programme_cents -= share
                 value += share
-        gains = +moved
+        gains = +moved  # only the accounts that receive
         gained = gains.total()
         for account, delta in gains.items():
             books.cents[account, asset] += value * delta / gained
@@ -103,16 +106,17 @@ def miscounted(books: Books, cents: int) -> Iterator[str]:
 
 
 def fits(step: AuditStep, quantity: int, issues: int) -> Objections:
-    """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap."""
+    """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap.
+
+    The quantity is split into ``issues`` allotments, each of which the ledger may round by a cent.
+    """
     books = step.books
-    cents, cap = (
-        books.programme_cents + quantity * step.unit_cents,
-        books.policies.programme_cap_cents,
-    )
+    cents = books.programme_cents + quantity * step.unit_cents
+    cap = books.policies.programme_cap_cents
     if cap is None:
         return
     if quantity and cents > cap:
         what = "leaves {} outstanding, the programme's cap is {}"
         yield Objection(PROGRAMME_CAP, what, _dollars(cents), _dollars(cap))
     elif cents + books.roundings + issues > cap:
-        yield UNDECIDED
+        yield UNDECIDED  # within rounding of the cap, both success and refusal are right

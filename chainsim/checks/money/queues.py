@@ -1,11 +1,14 @@
-"""Queued payments and matched trades: their transactions, and the ledger's cycle after a block.
+"""The audit's rules for queued payments and matched trades, which wait until they can settle.
 
-A netting settles exactly the largest set of payments that overdraws no payer, keeps each payer's
-order (urgent ones first, then by age), and that no freeze, bar, licence or pause forbids. A matched
-trade settles only if it could be accepted and settled at that moment. Nothing that could settle is
-left waiting, unless the ledger has used all its passes (nodes/ledger/README.md, "Queues").
+After each block's transactions, the ledger runs a settlement *cycle* of up to ``MAX_PASSES``
+passes. A *netting* in it settles exactly the largest set of payments that overdraws no payer, keeps
+each payer's order (urgent ones first, then by age), and that no freeze, bar, licence or pause
+forbids. A matched trade settles only if it could be accepted and settled at that moment. Nothing
+that could settle is left waiting, unless all passes are used (nodes/ledger/README.md, "Queues").
 
-An item that can't settle sleeps until a receipt changes what it waits for (``wake``).
+The functions yield *objections*: reasons why the ledger should not have done what a receipt says.
+For speed, an item that can't settle is not retried until a receipt changes what it waits for
+(``wake``).
 """
 
 from __future__ import annotations
@@ -48,15 +51,19 @@ from nodes.ledger.values.receipts import (
 )
 from scenarios.values.money import Amount
 
+# The ledger's limits on the number of waiting payments and trades.
 MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000
 MAX_WAITING_PER_CUSTODIAN: Final = 5_000
 OPEN_TO_CUSTOMERS: Final = 8_000
+"""From this length on, the queue takes nothing more from the customers of firms."""
 MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
+"""The event that a business day opens."""
 _HEADROOM: Final = ("headroom",)
-"""Followed by a series: the event that a holding of it, a limit on it or its halt changes."""
+"""With a series id, the event that a holding of the series, one of its limits or its halt
+changes."""
 _NAMING_FIELDS: Final = ("account", "owner", "party", "subject")
 """The transaction fields that name an account or party whose restraints may be lifted."""
 
@@ -65,6 +72,7 @@ _TRIAL: Final = Receipt(0, SYSTEM_INDEX, "", 0, DVP_SETTLE, "")
 
 
 def _take_place(step: AuditStep) -> Objections:
+    """Count a new item in the queue; yield an objection if the sender has no room for it."""
     books = step.books
     length = len(books.payments) + len(books.matched)
     if length >= MAX_WAITING or books.waiting[step.sender] >= MAX_WAITING_PER_PARTY:
@@ -206,10 +214,10 @@ def _settleable(books: Books) -> list[str]:
             lines.wake(payment.holding, payment.position)
     if not lines.changed or books.paused_since_us is not None:
         return []
-    found = _largest_set(books, lines.hopeful(books.balances))
-    if not found:
+    settleable = _largest_set(books, lines.hopeful(books.balances))
+    if not settleable:
         lines.changed.clear()
-    return found
+    return settleable
 
 
 def _largest_set(books: Books, ids: list[str]) -> list[str]:
@@ -229,6 +237,8 @@ def _largest_set(books: Books, ids: list[str]) -> list[str]:
             queues[payer].append((id_, order))
             outgo[payer] += order.amount.amount
             income[order.target, asset] += order.amount.amount
+    # Assume that all of them settle, and drop the last payment of an overdrawn payer until none is
+    # left. That costs its payee income, so the payee is examined again.
     suspects = set(queues)
     while suspects:
         payer = suspects.pop()
@@ -339,7 +349,7 @@ class Cycle:
             return
         awake = books.trade_alarms.awake
         awake -= {id_ for id_ in awake if id_ not in books.matched}
-        for trade in sorted((books.trades[id_] for id_ in awake), key=lambda it: it.place):
+        for trade in sorted((books.trades[id_] for id_ in awake), key=lambda trade: trade.place):
             try:
                 trial = AuditStep(books, _TRIAL, None)
                 if not _put_to_sleep(books, trade) and not any(_settle_trade(trial, trade)):

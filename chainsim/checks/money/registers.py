@@ -1,10 +1,13 @@
 """Parties, keys, accounts, licences, business days and rates change only as the rules allow.
 
-No id, key or legal entity identifier is registered twice, so a registration never replaces an
+No id, key or legal entity identifier (LEI) is registered twice, so a registration never replaces an
 owner. An account is opened only by its owner or custodian, or by a new custodian with the client's
 signature. Licences follow their state diagram. Business days follow the calendar, and a rate is
 fixed once, on its day. At the end of a simulated run, these records must match the chain, as must
 identity claims, orders, series, backing, trades and auctions.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and updates the audit's own *books* if the transaction succeeded.
 """
 
 from __future__ import annotations
@@ -49,7 +52,9 @@ from nodes.ledger.values.records import Account, Party
 
 LEI: Final = "[A-Z0-9]{18}[0-9]{2}"
 LAST_YEAR: Final = 2200
+"""The last year for which holidays may be added."""
 CUSTODIANS: Final = ("vasp", "dealer")
+"""The roles that keep investors' accounts: exchanges and banks."""
 LICENCE_BEFORE: Final = {
     "NOC_GRANTED": ("NONE",),
     "LAPSED": ("NOC_GRANTED",),
@@ -58,7 +63,7 @@ LICENCE_BEFORE: Final = {
     "SUSPENDED": ("LICENSED",),
     "REVOKED": ("SUSPENDED",),
 }
-"""The states from which a licence may reach each state."""
+"""The states from which a licence may reach each state. NOC is a no-objection certificate."""
 
 
 class Registers(MoneyProperty):
@@ -90,6 +95,7 @@ def _register(step: AuditStep, body: PartyRegister) -> Objections:
     is_known_entity = bool(body.lei) and body.lei in books.leis
     if body.id in books.parties or body.public_key in books.keys or is_known_entity:
         yield Objection(REGISTERS, "{}, its key or its LEI is registered already", body.id)
+    # An LEI's check digits make it 1 modulo 97.
     if body.lei and not (re.fullmatch(LEI, body.lei) and int(terms.digits(body.lei)) % 97 == 1):
         yield Objection(REGISTERS, "{} is not a valid LEI", body.lei)
     is_plain = re.fullmatch(r"[^/\n]+", body.id)
@@ -173,6 +179,8 @@ def _set_licence(step: AuditStep, body: LicenceSet) -> Objections:
 
 
 def _prepare_licence(step: AuditStep, body: GoamlAttest | SecpIncorporate) -> Objections:
+    """Audit a step that an exchange needs before it applies for a licence: registering with goAML
+    (for reports of money laundering), or incorporating with the securities regulator (SECP)."""
     firm = step.books.party(body.party)
     if firm.licence != "NOC_GRANTED":
         yield Objection(REGISTERS, "{} holds no no-objection certificate", firm.id)
@@ -207,6 +215,7 @@ def _open_day(step: AuditStep, body: DayOpen) -> Objections:
         yield Objection(REGISTERS, "the calendar doesn't cover {}", following.year)
     if not step.succeeded:
         return
+    # Take a snapshot of the holders for each coupon whose record date has now passed.
     for entry in list(books.record_days.irange(maximum=(body.date,))):
         books.record_days.remove(entry)
         security = books.securities[entry[1]]
@@ -229,12 +238,13 @@ def _add_holidays(step: AuditStep, body: HolidaysAdd) -> Objections:
         security.terms for security in books.securities.values() if security.terms.terms
     ):
         for number in range(1, len(terms.periods(series))):
-            before, after = (terms.record_day(series, number, it) for it in calendars)
+            before, after = (terms.record_day(series, number, calendar) for calendar in calendars)
             if before != after and min(before, after) < today:
                 yield Objection(REGISTERS, "moves the record date {} of {}", before, series.id)
     step.results["added"] = len(new)
     if step.succeeded:
         books.closed = books.closed.union(new)
+        # New holidays can move record dates, so the next day's opening examines every series again.
         books.record_days.clear()
         books.record_days.update((date.min, id_) for id_ in books.securities)
 
@@ -243,18 +253,18 @@ def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
     books = step.books
     if isinstance(body, FxFixing):
         currency = body.currency or books.genesis.currency
-        metal, value = books.rate_name(currency), body.rate_e4
+        name, value = books.rate_name(currency), body.rate_e4
         if currency == "USD" or currency not in (*CURRENCIES, *books.genesis.currencies):
             yield Objection(REGISTERS, "{} has no rate against the dollar", currency)
     else:
-        metal, value = body.metal, body.price_e4
+        name, value = body.metal, body.price_e4
     if body.date != books.day():
         yield Objection(REGISTERS, "fixes a rate for {} on {}", body.date, books.day())
-    if (metal, body.date) in books.fixings:
+    if (name, body.date) in books.fixings:
         yield Objection(REGISTERS, "the rate of {} is fixed already", body.date)
     if step.succeeded:
-        books.fixings[metal, body.date] = value
-        books.latest_fixing[metal] = body.date
+        books.fixings[name, body.date] = value
+        books.latest_fixing[name] = body.date
 
 
 RULES: Final[dict[type, Rule]] = {

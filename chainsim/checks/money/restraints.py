@@ -4,9 +4,12 @@ A legal order freezes or seizes exactly what it names, and only the issuing auth
 frozen quantity falls only by UNFREEZE, forced transfer or redemption. Its coupons and redemption
 cash are frozen too. Only a forced transfer or redemption debits a frozen account. A party that the
 licensor has barred (PARTY_BAR) can still receive coupons and redemptions and withdraw cash and
-metal, but can't send or receive anything else. If an exchange may not hold client assets, its
-clients' balances rise only by coupons and redemptions. A ledger policy may also let trades settle
-that were fully reserved before the exchange's suspension (ledger invariants 7 and 8).
+metal, but can't send or receive anything else. If an exchange (role "vasp") may not hold client
+assets, its clients' balances rise only by coupons and redemptions. A ledger policy may also let
+trades settle that were fully reserved before the exchange's suspension (ledger invariants 7 and 8).
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -35,7 +38,9 @@ from nodes.ledger.transactions import (
 )
 
 UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
+"""Transaction types that may reduce a frozen quantity."""
 TAKES_OUT: Final = ("FORCED_TRANSFER", "REDEEM")
+"""Transaction types that may debit a frozen account."""
 OWED_BY_ISSUERS: Final = ("COUPON_PAY", "REDEEM")
 OUTSIDE_THE_MARKET: Final = (*OWED_BY_ISSUERS, "FORCED_TRANSFER", "CASH_BURN", "COMMODITY_REDEEM")
 """Transaction types that may change the holdings of a barred party."""
@@ -53,7 +58,8 @@ class Restraints(MoneyProperty):
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
         changes: dict[tuple[str, str], int] = {}
-        # The ledger can't tell the order of the verb `move` from a seizure, but it is none.
+        # A scenario's action `move` (an investor changes custodian) is sent as a forced transfer.
+        # It is no seizure, so it must not let frozen assets escape to an unfrozen account.
         is_escape, body = False, step.body
         if isinstance(body, ForcedTransfer) and body.order == "move":
             source, target = books.accounts.get(body.source), books.accounts.get(body.target)
@@ -67,7 +73,7 @@ class Restraints(MoneyProperty):
                 if is_escape or type_name not in UNFREEZES or redeemed not in (None, asset):
                     what = "takes {} that is frozen in {}"
                     yield Text(what, books.shown(-posting.delta, asset), account)
-        for income in step.income:  # the tax authority gets its due like any holder
+        for income in step.income:  # withheld tax is exempt, as the coupon itself is
             series = books.securities[income.series].terms
             if series.tax and type_name != "DVP_SETTLE" and income.tax:
                 place = series.tax.account, series.currency
@@ -78,13 +84,13 @@ class Restraints(MoneyProperty):
                 frozen = books.describe_freeze(account)
                 what = "takes {} out of {}, which is {}"
                 yield Text(what, books.shown(-change, asset), account, frozen)
-            known = books.accounts.get(account)
-            if known is None or not change:
+            registered = books.accounts.get(account)
+            if registered is None or not change:
                 continue
-            if known.owner in books.barred and type_name not in OUTSIDE_THE_MARKET:
+            if registered.owner in books.barred and type_name not in OUTSIDE_THE_MARKET:
                 what = "moves {} in {}, whose owner is barred"
                 yield Text(what, books.shown(change, asset), account)
-            firm = books.parties.get(known.custodian)
+            firm = books.parties.get(registered.custodian)
             if change > 0 and firm is not None and firm.role == "vasp":
                 books.counts["inflows"] += 1
                 if not self._may_take_in(firm.licence, type_name):
@@ -117,7 +123,7 @@ def _reach(step: AuditStep, account: str, asset: str, amount: int, frozen: int =
     seize. Yield an objection if the account has too little."""
     is_short = step.balance(account, asset) + frozen < amount
     trades = step.books.trades_from[account].values() if is_short else ()
-    for trade in sorted(trades, key=lambda it: (it.deadline_us, it.id), reverse=True):
+    for trade in sorted(trades, key=lambda trade: (trade.deadline_us, trade.id), reverse=True):
         gives = any((leg.source, leg.amount.asset) == (account, asset) for leg in trade.legs)
         if trade.accepted and gives and step.balance(account, asset) + frozen < amount:
             dvp.release(step, trade)
@@ -131,7 +137,11 @@ def _freeze(step: AuditStep, body: FreezeOrder) -> Objections:
     books, order = step.books, (step.sender, body.order)
     if not body.order:
         yield Objection(RESTRAINTS, _NO_REFERENCE)
-    (books.account if body.account else books.party)(body.account or body.party)
+    # Both look-ups raise Unknown if the order's target doesn't exist.
+    if body.account:
+        books.account(body.account)
+    else:
+        books.party(body.party)
     if body.amount is not None:
         asset, amount = body.amount.asset, body.amount.amount
         yield from _reach(step, body.account, asset, amount)
@@ -184,6 +194,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     step.shift(source.id, asset, thawed, "frozen", "free")
     step.pay(source.id, target.id, asset, amount)
     orders = books.orders.get((source.id, asset), {}) if step.succeeded else {}
+    # The frozen part is taken first from the freeze that has the same reference as this order.
     for order, frozen in sorted(orders.items(), key=lambda item: item[0][1] != body.order):
         books.freeze(source.id, asset, order, -min(frozen, thawed))
         thawed -= min(frozen, thawed)
@@ -193,6 +204,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
 
 def _bar(step: AuditStep, body: PartyBar | PartyReadmit) -> Objections:
     books, bars = step.books, isinstance(body, PartyBar)
+    # The ministry, the central bank and the two regulators can't be barred.
     if books.party(body.party).role in ("mof", "sbp", "pvara", "secp"):
         yield Objection(RESTRAINTS, "{} supervises the market", body.party)
     if not body.order:

@@ -1,10 +1,13 @@
 """Securities have valid terms, come in whole units, are backed, and are redeemed at face value.
 
-Issues stay within the supply limit or backing: the asset behind a sukuk (Islamic bond), or metal
-that one vault has recently attested. Only that vault's report may leave tokens uncovered, and
-nothing is then issued. Withdrawing metal needs the vault's signature, and stock. Redemption comes
-at maturity, after the last coupon, and leaves no supply. The issuer cancels only its own holdings
-(ledger invariants 9, 10 and 13).
+A *series* is one bond, bill or commodity token. Its issues stay within its supply limit or backing:
+the asset behind a sukuk (Islamic bond), or metal that one vault has recently attested. Only that
+vault's report may leave tokens uncovered, and nothing is then issued. Withdrawing metal needs the
+vault's signature, and stock. Redemption comes at maturity, after the last coupon, and leaves no
+supply. The issuer cancels only its own holdings (ledger invariants 9, 10 and 13).
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
 from __future__ import annotations
@@ -67,7 +70,7 @@ class Securities(MoneyProperty):
                 supply = books.supply[asset]
                 if security.redeemed and supply:
                     yield Text("leaves {}, which is redeemed", books.shown(supply, asset))
-                # A burn may leave a reported gap open, but must not widen it.
+                # A burn may leave a shortfall that the vault has reported, but must not widen it.
                 reported = security.shortfall if change < 0 else 0
                 yield from backed(books, security, supply - reported)
 
@@ -128,7 +131,8 @@ def unit_cents(books: Books, security: Security) -> Fraction:
         return Fraction(0)
     if not series.metal:
         return books.unit_cents(series.currency)
-    # Prices are per ounce and rates per dollar; a unit is 0.001 ounce.
+    # Price per ounce / rate per dollar gives dollars per ounce. A dollar has 100 cents and an ounce
+    # 1,000 units, hence the 10.
     return Fraction(books.fixing(series.metal), 10 * books.fixing())
 
 
@@ -163,13 +167,15 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
         yield Objection(SECURITIES, "there is no asset {}", body.underlying)
     elif books.asset_currencies.get(body.underlying, body.currency) != body.currency:
         yield Objection(SECURITIES, "{} is not valued in {}", body.underlying, body.currency)
-    if series.tax:
+    if series.tax:  # these look-ups raise Unknown if an account or a party doesn't exist
         books.account(series.tax.account)
         for holder in series.tax.holders or ():
             books.party(holder.party)
-    user = books.backs.get(body.underlying)
-    if user and not (books.securities[user].redeemed and books.rules.reusable_assets):
-        yield Objection(SECURITIES, "{} backs {} already", body.underlying, user)
+    backed_series = books.backs.get(body.underlying)
+    if backed_series and not (
+        books.securities[backed_series].redeemed and books.rules.reusable_assets
+    ):
+        yield Objection(SECURITIES, "{} backs {} already", body.underlying, backed_series)
     if body.isin and body.isin in books.isins:
         yield Objection(SECURITIES, "{} is the ISIN of {}", body.isin, books.isins[body.isin])
     if step.succeeded and not invalid:
@@ -196,8 +202,9 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
     for id_ in security.buybacks:
         if books.offers[id_].status != "SETTLED":
             yield Objection(SECURITIES, "buy-back {} is not over", id_)
+    # One transaction redeems a page of at most ``limit`` holders.
     page = dict.fromkeys(islice(security.holders, body.limit))
-    total = sum(books.held(it, series.id) for it in page if not books.is_issuers(security, it))
+    total = sum(books.held(id_, series.id) for id_ in page if not books.is_issuers(security, id_))
     issuer = series.issuer_account
     yield from eligibility.may_spend(step, SECURITIES, issuer, series.currency, total)
     if not step.succeeded:
@@ -206,7 +213,7 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
     step.results["paid"] = Amount(total, series.currency)
     for account in page:
         _convert(step, security, account)
-    for trade in [it for it in security.trades.values() if not it.accepted]:
+    for trade in [trade for trade in security.trades.values() if not trade.accepted]:
         dvp.release(step, trade)
     security.redeemed = len(page) == len(security.holders)
     if security.redeemed:
@@ -225,11 +232,12 @@ def _convert(step: AuditStep, security: Security, account: str) -> None:
         return
     gross = sum(faces.values())
     trades = [
-        it
-        for it in books.trades_from.get(account, {}).values()
-        if it.accepted and (it.delivery.source, it.delivery.amount.asset) == (account, series.id)
+        trade
+        for trade in books.trades_from.get(account, {}).values()
+        if trade.accepted
+        and (trade.delivery.source, trade.delivery.amount.asset) == (account, series.id)
     ]
-    bound = faces["frozen"], *(it.delivery.amount.amount for it in trades)
+    bound = faces["frozen"], *(trade.delivery.amount.amount for trade in trades)
     tax = taxes.pay_income(step, series, account, gross, bound=bound)
     if frozen := taxes.net_of(faces["frozen"], gross, tax):
         coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
@@ -256,12 +264,12 @@ def in_its_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
     books, body = step.books, step.body
     if not units:
         return
-    found = books.securities.get(
+    security = books.securities.get(
         body.scope if isinstance(body, ClaimAdd) else getattr(body, "series", "")
     )
     if auction := books.auctions.get(getattr(body, "auction", "")):
-        found = auction.security
-    series = body if isinstance(body, SeriesDefine) else found.terms if found else None
+        security = auction.security
+    series = body if isinstance(body, SeriesDefine) else security.terms if security else None
     for unit in units:
         if series and unit != series.id and (unit != series.currency or series.metal):
             yield Objection(SECURITIES, "an amount of {} is stated in {}", series.id, unit)

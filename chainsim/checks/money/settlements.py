@@ -7,6 +7,9 @@ check adds them to the sum. The check has no verdict if the ledger itself moved 
 were owed.
 """
 
+# The *table of settlements* is a part of a run's results, with a row for each payment, delivery or
+# coupon. *Postings* are the balance changes in the ledger's receipts.
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -28,7 +31,9 @@ class Reconciliation(MoneyProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._balances: int | None = None
+        """The number of balances that the table changes; None until ``compare`` is called."""
         self._is_moot = False
+        """Whether a difference may be the ledger's fault, so that the table can't be judged."""
 
     def compare(
         self, moved: Mapping[tuple[str, str], int], at_us: int, others: Iterable[Check]
@@ -42,13 +47,16 @@ class Reconciliation(MoneyProperty):
             if change := final.get(key, 0) - opening.get(key, 0):
                 changes[key[:2]] += change
         wrong = sorted(
-            it for it in changes.keys() | moved.keys() if changes[it] != moved.get(it, 0)
+            key for key in changes.keys() | moved.keys() if changes[key] != moved.get(key, 0)
         )
         self._is_moot = bool(wrong) and any(map(_doubts_postings, others))
-        for holding in () if self._is_moot else wrong:
-            found, listed = (self.shown(it.get(holding, 0), holding[1]) for it in (changes, moved))
+        if self._is_moot:
+            return
+        for holding in wrong:
+            account, asset = holding
+            actual, listed = (self.shown(side.get(holding, 0), asset) for side in (changes, moved))
             what = "{} changed by {}, but its settlements add up to {}"
-            self.fail(at_us, "", self.books.counts["blocks"], Text(what, holding[0], found, listed))
+            self.fail(at_us, "", self.books.counts["blocks"], Text(what, account, actual, listed))
 
     def empty(self) -> str:
         if self._balances is None:
@@ -62,5 +70,6 @@ class Reconciliation(MoneyProperty):
 
 
 def _doubts_postings(check: Check) -> bool:
+    """Whether ``check`` has found that the ledger broke a rule about money."""
     is_excused = isinstance(check, SettledObligations) and bool(check.excused)
     return is_excused or (check.kind == "money" and bool(check.findings))

@@ -1,4 +1,11 @@
-"""A transaction under audit, objections to it, and the base class of audited properties."""
+"""The types that the audit of money shares with its rules, and the names of the money checks.
+
+The audit (``audit.py``) replays the chain against its own model of the market, the *books*. For
+each receipt it makes an ``AuditStep``, and calls the ``Rule`` for the transaction's type. The rule
+yields an ``Objection`` for each reason to refuse the transaction, and notes in the step the
+*postings* (balance changes) that the receipt must have. A *partition* is the free, reserved, frozen
+or pledged part of a balance.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +53,8 @@ Rule: TypeAlias = Callable[["AuditStep", Any], Iterable[Objection]]
 
 
 class Delivery(NamedTuple):
-    """Securities that change hands in a deal; the issuer's side is empty."""
+    """Securities that change hands in a deal. The seller is "" in an issue, and the buyer in a
+    buy-back."""
 
     terms: Series
     """The terms on which the deal was priced."""
@@ -55,6 +63,7 @@ class Delivery(NamedTuple):
     face: int
     due: date
     cum: Cum
+    """The first coupon that the buyer gets."""
     cash: int = 0
     clean: Fraction | None = None
     """The price of a minor unit without interest; None if the sides set the cash themselves."""
@@ -92,10 +101,11 @@ class AuditStep:
         self.signers: tuple[str, ...] = ()
         """The parties that co-signed with a valid key."""
         self.expected: Final[dict[BalanceKey, int]] = {}
+        """The expected change of each balance, by (account, asset, partition)."""
         self.released: tuple[str, ...] = ()
         """The trades that the transaction ends without settlement, or would end if it succeeded."""
         self.judged_by = ""
-        """The property that wrong postings violate, if it isn't that of the rule."""
+        """The check that wrong postings violate; empty for the check to which the rule belongs."""
         self.results: Final[dict[str, object]] = {}
         """Entries that the receipt's data must have; money is an ``Amount``."""
         self.unit_cents: Fraction | int = 0
@@ -103,7 +113,8 @@ class AuditStep:
         self.income: Final[list[Income]] = []
         self.deliveries: Final[list[Delivery]] = []
         self.allotted: Final[list[tuple[int, int]]] = []
-        """(ordered, allotted before any lapse) of the orders of an offer."""
+        """For each order of a fixed-price offer: the face value ordered, and that allotted before
+        any lapse."""
 
     def balance(self, account: str, asset: str, partition: str = "free") -> int:
         """A balance after the postings expected so far."""

@@ -1,10 +1,12 @@
 """No planned step executes before the steps that it depends on.
 
-For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
-need not wait for an earlier step whose party is absent, whose client lost it, or whose verb has
-failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if another
-branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
-`wait = false`, are exempt. Business need not wait for another party's restrictive order or move.
+A scenario's plan is a list of *steps*, each one transaction. A step waits for its day's opening,
+for example, and for earlier steps on its trade or accounts. It need not wait for an earlier step
+whose party is absent, whose client lost it, or whose *verb* (the action that it is part of, such as
+a sale) has failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if
+another branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
+`wait = false`, are exempt. Payments and trades need not wait for another party's freeze or similar
+order, nor for an investor's move to another custodian.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ NEVER: Final = 1 << 62
 
 
 class Execution(NamedTuple):
-    """An execution of a step."""
+    """The height at which a step was executed; ``step`` is its index in the plan."""
 
     height: Sequence
     step: int
@@ -50,14 +52,17 @@ class StepOrder(BlockProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._unsigned: Final[dict[NodeId, deque[Offered]]] = defaultdict(deque)
+        """By client: the steps that it has been given and has not submitted yet."""
         self._steps: Final[dict[Digest | tuple[NodeId, int], int]] = {}
-        """The position of each ordered step, by its request's digest and by client and number."""
+        """The plan's index of each step that must keep an order. Each has two keys: its request's
+        digest, and (client, request number)."""
         self._executions: Final[dict[int, Execution]] = {}
         self._repeats: Final[list[Execution]] = []
         """The further executions of steps, such as those on a second branch."""
         self._excused: Final[set[int]] = set()
+        """The steps for which later ones need not wait."""
         self._dropped: Final[set[int]] = set()
-        """The steps of verbs that have ended without them."""
+        """The steps that were never sent, because their verb had ended."""
 
     def listen(self, recorder: Recorder) -> None:
         if any(self.context.places):
@@ -77,7 +82,7 @@ class StepOrder(BlockProperty):
             if record.step is not UNSET:
                 self._dropped.add(record.step)
         elif isinstance(record, Confirmed):
-            # The plan goes on at a receipt, even a false one, which is for other checks to report.
+            # The plan continues on any receipt, even a false one. Other checks report those.
             confirmed = self._steps.get((record.node, record.number))
             if confirmed is not None and self._may_be_false(record, confirmed):
                 self._excused.add(confirmed)
@@ -88,6 +93,7 @@ class StepOrder(BlockProperty):
                 unsigned.pop()
 
     def _may_be_false(self, receipt: Confirmed, step: int) -> bool:
+        """Whether a Byzantine node may have made up the receipt that a client accepted."""
         context = self.context
         if context.dishonest_entry_node(receipt.via) is not None:
             return True
@@ -103,7 +109,8 @@ class StepOrder(BlockProperty):
                 self._executions[step] = Execution(record.sequence, step, record)
 
     def _drop_rivals(self) -> None:
-        """Keep each step's first execution in the run's chain."""
+        """Forget the executions on rival branches of a fork, and keep each step's first other
+        one."""
         executions = [*self._executions.values(), *self._repeats]
         self._executions.clear()
         for execution in executions:
@@ -117,31 +124,34 @@ class StepOrder(BlockProperty):
             self._drop_rivals()
         ranks: dict[str, list[int]] = defaultdict(list)
         latest: dict[str, list[Execution]] = defaultdict(list)
-        """For each deal or account, the running latest execution among its steps so far."""
+        # Both are keyed by subject, such as a deal or an account, and have one element for each
+        # step so far: the highest rank up to that step, and the latest execution up to it.
         for step, (item, place) in enumerate(
             zip(self.context.plan, self.context.places, strict=True)
         ):
             if place is None:
                 continue
-            own = self._executions.get(step) or Execution(NEVER, step)
+            execution = self._executions.get(step) or Execution(NEVER, step)
             overtaken = None
             shared = list(_subjects(place, item.at_us))
             awaited = [(group, place.round, place.round) for group in place.awaited_groups]
             for subject, _, limit in shared + awaited:
                 before = latest[subject]
                 count = bisect_left(ranks[subject], limit)
-                if count and before[count - 1].height >= own.height:
+                if count and before[count - 1].height >= execution.height:
                     overtaken = before[count - 1]
-            if place.order_groups:  # only the steps that know of an order must follow it
+            if place.order_groups:
+                # Only the steps that know of this legal order must wait for it. So it is entered
+                # under their groups, in place of the subject "" that all steps share.
                 shared[:1] = [(group, place.round, place.round) for group in place.order_groups]
             if step not in self._excused and step not in self._dropped:
                 for subject, rank, _ in shared:
                     before = latest[subject]
                     ranks[subject].append(max(rank, ranks[subject][-1]) if before else rank)
-                    before.append(max(own, before[-1]) if before else own)
-            if overtaken is not None and own.record is not None:
+                    before.append(max(execution, before[-1]) if before else execution)
+            if overtaken is not None and execution.record is not None:
                 labels = self._label(step), self._label(overtaken.step)
-                self.fail_at(own.record, Text("{} was executed, but not after {}", *labels))
+                self.fail_at(execution.record, Text("{} was executed, but not after {}", *labels))
 
     def _label(self, step: int) -> str:
         item = self.context.plan[step]
@@ -157,8 +167,11 @@ class StepOrder(BlockProperty):
 
 
 def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:
-    """Yield (account or deal, rank, limit) for a planned step. Other steps on that account or deal
-    must execute first if their rank is below the limit."""
+    """Yield (subject, rank, limit) for a planned step. Other steps on the same subject must execute
+    first if their rank is below the limit.
+
+    A subject is an account, a deal, or "" for the rounds into which the whole plan is divided.
+    """
     yield "", place.round, place.round
     if subjects := place.subjects:
         for account in subjects.accounts:

@@ -1,6 +1,10 @@
-"""Compares a ledger's final entries with the books, to find facts that it failed to record.
+"""Compares a ledger's final state with the audit's own model (the *books*), for ``registers``.
 
-Each kind of entry is reduced to the facts that decide later transactions, unless it is ``EXEMPT``.
+This finds facts that the ledger failed to record, even if no later transaction depended on them.
+The state is a mapping of *entries*, whose keys begin with their kind: ``("account",
+"bank-a/cash")``. ``FACTS`` reduces each stored value to the *facts* that decide later transactions.
+The ``_of_…`` functions yield the same keys and facts from the books; a false fact means "no such
+entry".
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ _PRESENCE: Final = (
     "validator-key",
     "approved",
 )
+"""The kinds of entry of which only the existence is compared."""
 _BID_FIELDS: Final = (
     "reference",
     "amount",
@@ -49,45 +54,52 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     **dict.fromkeys(_PRESENCE, lambda value: True),
     **dict.fromkeys(
         ("account", "backs", "bar", "discount", "isin", "key", "party", "rules-version", "series"),
-        lambda it: it,
+        lambda value: value,
     ),
     "asset": attrgetter("value"),
     "attestation": lambda stock: (
         (stock.vault, stock.date, stock.fine_units),
         (stock.shortfall or 0, stock.redeemed or 0, stock.counted_us or 0),
     ),
-    "auction": lambda it: (it.status.lower(), it.bids, it.cutoff_e4, it.amount),
+    "auction": lambda auction: (
+        auction.status.lower(),
+        auction.bids,
+        auction.cutoff_e4,
+        auction.amount,
+    ),
     "bid": attrgetter("dealer", "investor", "allotted", *_BID_FIELDS),
-    "claim": lambda it: list(it.claims),
+    "claim": lambda entry: list(entry.claims),
     "collateral": astuple,
-    "configuration": lambda it: {seat.id: seat.public_key.hex() for seat in it.members},
+    "configuration": lambda config: {seat.id: seat.public_key.hex() for seat in config.members},
     "coupon": lambda coupon: (coupon.last, coupon.paid_on is not None),
     "day": attrgetter("date"),
     "debt": int,
-    "dvp": lambda it: (
-        (it.status, it.clock_us, it.delivery.amount, it.payment.amount)
-        if it.status in ("PROPOSED", "ACCEPTED", "MATCHED")
+    "dvp": lambda trade: (
+        (trade.status, trade.clock_us, trade.delivery.amount, trade.payment.amount)
+        if trade.status in ("PROPOSED", "ACCEPTED", "MATCHED")
         else "ended"
     ),
-    "freeze": lambda it: [((order.by, order.order), order.amount) for order in it.orders],
-    "frozen": lambda it: sorted((order.by, order.order) for order in it.orders),
+    "freeze": lambda freeze: [((order.by, order.order), order.amount) for order in freeze.orders],
+    "frozen": lambda freeze: sorted((order.by, order.order) for order in freeze.orders),
     "fx": attrgetter("rate_e4"),
     "holidays": attrgetter("dates"),
     "live-offer": str,
     "locks": lambda locks: dict(locks.lots),
-    "market-claims": lambda it: {claim.number: claim.amount for claim in it.claims},
-    "minter": lambda it: dict(it.limits),
+    "market-claims": lambda entry: {claim.number: claim.amount for claim in entry.claims},
+    "minter": lambda minter: dict(minter.limits),
     "non-competitive": int,
-    "offer": lambda it: (it.status, it.demand, it.served, _base(it)),
+    "offer": lambda offer: (offer.status, offer.demand, offer.served, _base(offer)),
     "placement": astuple,
-    "payment": lambda it: (
-        (it.status, it.clock_us, bool(it.urgent)) if it.status == "QUEUED" else "ended"
+    "payment": lambda payment: (
+        (payment.status, payment.clock_us, bool(payment.urgent))
+        if payment.status == "QUEUED"
+        else "ended"
     ),
     "queue": attrgetter("entered", "waiting"),
     "queue-share": int,
     "price": attrgetter("price_e4"),
     "reference": attrgetter("code", "height", "index"),
-    "stopped": lambda it: None if it == Stopped() else it,
+    "stopped": lambda stopped: None if stopped == Stopped() else stopped,
     "supply": lambda supply: (
         (supply.issued, supply.issued - supply.redeemed) if supply.issued else None
     ),
@@ -110,7 +122,7 @@ EXEMPT: Final = {
 
 
 def _base(offer: Any) -> int | None:
-    """The 100 % that an offer has fixed for limits on holders, if later pages will use it."""
+    """The amount that a closed offer has fixed as 100 % for the limits on holders, or None."""
     return offer.base if offer.status == "CLOSED" and offer.base is not UNSET else None
 
 
@@ -119,7 +131,8 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
     stored = {key: FACTS[key[0]](value) for key, value in entries.items() if key[0] in FACTS}
     for key in [key for key in stored if key[0] == "asset"]:
         stored[key] = stored[key], entries[key].currency or books.genesis.currency
-    # Expected facts are not collected: there are several for each account.
+    # To save memory, expected facts are compared one by one. ``wrong`` starts with every stored
+    # key, expecting None, and ends with the expected fact of each key that differs.
     wrong: dict[Key, object] = dict.fromkeys(stored)
     for key, fact in chain(_of_parties(books), _of_securities(books, entries), _of_market(books)):
         if fact:
@@ -128,9 +141,12 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
             else:
                 wrong[key] = fact
     for key in sorted(key for key, fact in wrong.items() if stored.get(key) != fact):
-        found, right = stored.get(key, "nothing"), "nothing" if wrong[key] is None else wrong[key]
+        actual, expected = (
+            stored.get(key, "nothing"),
+            "nothing" if wrong[key] is None else wrong[key],
+        )
         raw = "" if key[0] in _PRESENCE else " (raw records: amounts are in minor units)"
-        yield f"stores {found} as {' '.join(key)}, but the chain gives {right}{raw}"
+        yield f"stores {actual} as {' '.join(key)}, but the chain gives {expected}{raw}"
     counted = entries[("programme",)].locked_cents if ("programme",) in entries else 0
     yield from miscounted(books, counted)
 
@@ -143,33 +159,36 @@ def _of_parties(books: Books) -> Iterator[tuple[Key, object]]:
     yield from ((("reference", *key), first) for key, first in books.references.items())
     yield from ((("lei", lei), True) for lei in books.leis if lei)
     yield from ((("barred", id_), True) for id_ in books.barred)
-    yield from ((("numbers", id_), it.restarted) for id_, it in books.numbering.items())
+    yield from ((("numbers", id_), numbers.restarted) for id_, numbers in books.numbering.items())
     yield from ((("old-key", id_, key.hex()), True) for id_, key in books.old_numbering)
     yield from ((("approved", digest), True) for digest in books.approved)
     yield from ((("validator-key", key), True) for key in books.voting_keys)
     yield from ((("claim", *key), claims) for key, claims in books.claims.items())
     yield from ((("window", *key), window) for key, window in books.windows.items())
-    yield from ((("freeze", *key), list(it.items())) for key, it in books.orders.items())
+    yield from ((("freeze", *key), list(orders.items())) for key, orders in books.orders.items())
     for (id_, owner), orders in books.full_freezes.items():
         yield ("frozen", "account" if id_ else "party", id_ or owner), sorted(orders)
 
 
 def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[Key, object]]:
-    for id_, it in books.securities.items():
-        yield ("series", id_), it.terms
-        yield ("isin", it.terms.isin), it.terms.isin and id_
+    for id_, security in books.securities.items():
+        yield ("series", id_), security.terms
+        yield ("isin", security.terms.isin), security.terms.isin and id_
         if coupon := entries.get(("upcoming", id_)):  # payments show whether its number is right
-            yield ("upcoming", id_), terms.record_day(it.terms, coupon.number, books.closed)
-        for number, due in it.coupons.items():
+            yield ("upcoming", id_), terms.record_day(security.terms, coupon.number, books.closed)
+        for number, due in security.coupons.items():
             yield ("coupon", id_, str(number)), due.declared and (due.last, due.is_over)
-        yield ("redeemed", id_), it.redeemed
-        if census := it.census:
+        yield ("redeemed", id_), security.redeemed
+        if census := security.census:
             yield ("tally", id_), (census.home, census.abroad, census.investors)
-        for owner, periods in it.holding_periods.items():
+        for owner, periods in security.holding_periods.items():
             yield ("locks", owner, id_), periods
-        reported = (it.shortfall, it.withdrawn, it.counted_us)
-        yield ("attestation", id_), it.vault and ((it.vault, it.attested, it.metal), reported)
-        yield ("halted", id_), it.halted
+        reported = (security.shortfall, security.withdrawn, security.counted_us)
+        yield (
+            ("attestation", id_),
+            security.vault and ((security.vault, security.attested, security.metal), reported),
+        )
+        yield ("halted", id_), security.halted
     for asset, issued in books.ever_issued.items():
         yield ("supply", asset), issued and (issued, books.supply[asset])
     for id_, value in books.asset_values.items():
@@ -203,28 +222,32 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
     for id_, trade in books.trades.items():
         unreserved = "MATCHED" if id_ in books.matched else "PROPOSED"
         status = "ACCEPTED" if trade.accepted else unreserved
-        yield ("dvp", id_), (status, trade.deadline_us, *(it.amount.amount for it in trade.legs))
+        yield ("dvp", id_), (status, trade.deadline_us, *(leg.amount.amount for leg in trade.legs))
         yield ("market-claims", id_), trade.claims
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
         whole = offer.whole if offer.status == "CLOSED" else None
         yield ("offer", id_), (offer.status, offer.demand, offer.served, whole)
         yield ("live-offer", id_), offer.status != "SETTLED" and offer.security.terms.id
-        yield from ((("placement", id_, at), astuple(it)) for at, it in offer.orders.items())
+        yield from ((("placement", id_, at), astuple(order)) for at, order in offer.orders.items())
     for id_ in books.payment_ids:
         if payment := books.payments.get(id_):
             yield ("payment", id_), ("QUEUED", payment.deadline_us, bool(payment.order.urgent))
         else:
             yield ("payment", id_), "ended"
-    yield from ((("queue", id_), (it, books.waiting[id_])) for id_, it in books.entered.items())
+    for id_, entered in books.entered.items():
+        yield ("queue", id_), (entered, books.waiting[id_])
     yield ("queue",), books.entered and (books.entered.total(), books.waiting.total())
     if books.rules.queue_shares:
         yield from ((("queue-share", id_), share) for id_, share in books.customers_waiting.items())
-    for id_, it in books.auctions.items():
-        yield ("auction", id_), (it.status, len(it.entries), it.cutoff_e4, it.amount)
-        for kind, bids in (("bid-reference", it.entries), ("commitment", it.commitments)):
+    for id_, auction in books.auctions.items():
+        yield (
+            ("auction", id_),
+            (auction.status, len(auction.entries), auction.cutoff_e4, auction.amount),
+        )
+        for kind, bids in (("bid-reference", auction.entries), ("commitment", auction.commitments)):
             yield from (((kind, id_, dealer, str(number)), True) for dealer, number in bids)
-        yield from _of_bids(id_, it)
+        yield from _of_bids(id_, auction)
 
 
 def _of_bids(id_: str, auction: Auction) -> Iterator[tuple[Key, object]]:

@@ -1,4 +1,11 @@
-"""Withholding tax, and the discount that each holding of a taxed bill carries."""
+"""Computes the withholding tax on coupons and redemptions, for the audit of money.
+
+A coupon is taxed in full. A bill pays no coupon, so its *discount* (face value less issue price) is
+taxed at redemption instead. The discount is recorded per holding, and moves with the bills.
+
+Functions that take an ``AuditStep`` note in it the balance changes that the transaction's receipt
+must have. Rates ending in ``_e4`` are percentages scaled by 10,000.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +26,7 @@ from nodes.ledger.values.records import Series
 from scenarios.values.money import Amount
 
 MAX_HOLDERS: Final = 256
+"""Maximum number of parties that may have their own tax rate for one series."""
 
 
 def owed(books: Books, series: Series, account: str, income: int) -> int:
@@ -26,23 +34,23 @@ def owed(books: Books, series: Series, account: str, income: int) -> int:
     if not series.tax:
         return 0
     holder = books.party(books.account(account).owner)
-    by_country = {it.country: it.rate_e4 for it in series.tax.countries}
-    by_party = {it.party: it.rate_e4 for it in series.tax.holders or ()}
+    by_country = {rate.country: rate.rate_e4 for rate in series.tax.countries}
+    by_party = {rate.party: rate.rate_e4 for rate in series.tax.holders or ()}
     rate_e4 = by_party.get(holder.id, by_country.get(holder.country, series.tax.rate_e4))
     return terms.half_up(income * Fraction(rate_e4, terms.PAR_E4))
 
 
 def set_rate(step: AuditStep, body: TaxRateSet) -> Objections:
-    """Follow TAX_RATE_SET, which replaces any earlier rate of a registered party."""
+    """Audit TAX_RATE_SET, which replaces any earlier rate of a registered party."""
     security, party = step.books.security(body.series), step.books.party(body.party).id
     series = security.terms
     if not series.terms or not series.tax:
         raise Unknown(f"{series.id} has no withholding tax")
-    kept = tuple(it for it in series.tax.holders or () if it.party != party)
-    if len(kept) >= MAX_HOLDERS:
-        yield Objection(SECURITIES, "{} other holders have a rate of their own", len(kept))
+    others = tuple(rate for rate in series.tax.holders or () if rate.party != party)
+    if len(others) >= MAX_HOLDERS:
+        yield Objection(SECURITIES, "{} other holders have a rate of their own", len(others))
     if step.succeeded:
-        tax = replace(series.tax, holders=(*kept, HolderRate(party, body.rate_e4)))
+        tax = replace(series.tax, holders=(*others, HolderRate(party, body.rate_e4)))
         security.terms = replace(series, terms=replace(series.terms, tax=tax))
 
 
@@ -54,9 +62,12 @@ def pay_income(
     number: int = 0,
     bound: Iterable[int] = (),
 ) -> int:
-    """Expect the credits of coupon ``number`` (0: the redemption) to the tax account and to the
-    holder, except for the frozen or reserved parts ``bound`` of ``gross``, which the caller posts.
-    Record the payment as income, and return the tax."""
+    """Expect the payment of coupon ``number`` (0 for the redemption) to ``account``; return the
+    tax.
+
+    The tax goes to the tax account, and the rest to the holder. ``bound`` lists the frozen or
+    reserved parts of ``gross``, which the caller posts itself.
+    """
     books, issuer = step.books, series.issuer_account
     tax = owed(books, series, account, gross if number else books.discounts[account, series.id])
     if tax and series.tax:
@@ -88,7 +99,10 @@ def pay_income(
 
 def net_of(part: int, gross: int, tax: int) -> int:
     """A frozen or reserved part of a payment, less its share of the tax."""
-    return part - -(-tax * part // gross) if tax else part
+    if not tax:
+        return part
+    tax_on_part = -(-tax * part // gross)  # rounded up
+    return part - tax_on_part
 
 
 def issued(step: AuditStep, series: Series, account: str, face: int, cash: int) -> None:
@@ -104,14 +118,14 @@ def follow_discounts(step: AuditStep) -> None:
         changes[posting.account, posting.asset] += posting.delta
     for (source, asset), delta in changes.items():
         if delta < 0 and books.discounts[source, asset]:
-            own = [
-                -it.delta
-                for it in step.receipt.postings
-                if (it.account, it.asset) == (source, asset)
+            debits = [
+                -posting.delta
+                for posting in step.receipt.postings
+                if (posting.account, posting.asset) == (source, asset)
             ]
             # Units that leave two partitions, as in a forced transfer, are rounded once for each.
             share, held = 0, books.held(source, asset)
-            for units in own if min(own) > 0 else (-delta,):
+            for units in debits if min(debits) > 0 else (-delta,):
                 share += (books.discounts[source, asset] - share) * units // held
                 held -= units
             books.discounts[source, asset] -= share

@@ -1,7 +1,11 @@
-"""Calendar and interest arithmetic, from the formulas in nodes/ledger/README.md.
+"""Calendar and interest arithmetic for the audit of money, from nodes/ledger/README.md.
+
+It shares no code with the ledger's own arithmetic. A *series* is one bond, bill or commodity token,
+and its *terms* are its conventions, such as the day count. Besides "bond" and "bill", there are
+Pakistan's instruments: "mtb" (treasury bill), "pib" (investment bond) and "sukuk" (Islamic bond).
 
 Payments are exact fractions of face value. Prices and yields are floats, so callers allow for
-rounding.
+rounding. Names ending in ``_e4`` are percentages scaled by 10,000.
 """
 
 from __future__ import annotations
@@ -25,19 +29,20 @@ from nodes.ledger.values.records import OPEN_ENDED, Rules, Series
 PAR_E4: Final = 1_000_000
 """A price of 100, or a rate of 100 %, in 10^-4."""
 DENOMINATIONS: Final = {"mtb": 500_000, "pib": 10_000_000, "sukuk": 10_000_000, "commodity": 1}
-"""The only denominations under the first rules."""
+"""The only denominations that version 1 of the ledger's rules allows, in minor units."""
 YIELDS: Final = (-0.99, 1000.0)
-"""The range in which a bond's price must have a yield."""
+"""The lowest and highest annual yield (-99 % and 100,000 %) that a bond's price may imply."""
 LIMIT_RANGES: Final = {
     "max_abroad_e4": range(PAR_E4 + 1),
     "max_share_e4": range(PAR_E4 + 1),
     "max_investors": range(10**9 + 1),
     "hold_days": range(1, 3_661),
 }
+"""The valid values of each limit on a series' holders."""
 
 
 TIE_MARGIN: Final = Fraction(1, 10**7)
-"""In ticks: makes a price that is exactly a tie round up despite floating-point error."""
+"""A fraction of a price tick, added so that an exact tie rounds up despite floating-point error."""
 
 DEFAULTS: Final[dict[str, Any]] = {
     "coupon_type": "fixed", "frequency": 2, "day_count": "ACT/ACT-ICMA", "stub": "short-first",
@@ -46,6 +51,8 @@ DEFAULTS: Final[dict[str, Any]] = {
     "yield_day_count": None, "bids": "price", "pricing": "multiple", "price_decimals": 6,
     "equal_coupons": False, "last_period_yield": "compound", "first_coupon_date": None,
 }  # fmt: skip
+"""The conventions of a series that states none, unless ``PRESETS`` has others for its
+instrument."""
 PRESETS: Final[dict[str, dict[str, Any]]] = {
     "bill": {"coupon_type": "zero", "day_count": "ACT/360", "yield_basis": "simple"},
     "mtb": {"coupon_type": "zero", "day_count": "ACT/365", "yield_basis": "simple"},
@@ -59,8 +66,8 @@ PRESETS: Final[dict[str, dict[str, Any]]] = {
 
 def term(series: Series, name: str) -> Any:
     """The series' value of convention ``name``, or else the default for its instrument type."""
-    if (own := getattr(series.terms, name, None)) is not None and own is not UNSET:
-        return own
+    if (stated := getattr(series.terms, name, None)) is not None and stated is not UNSET:
+        return stated
     if getattr(series.terms, "bids", None) == "coupon":
         if name == "pricing":
             return "uniform"
@@ -71,12 +78,12 @@ def term(series: Series, name: str) -> Any:
 
 def rounded(series: Series, value: Fraction) -> int:
     """Round a payment to minor units by the series' rule; it is never negative."""
-    above, below = value.as_integer_ratio()
-    whole, rest = divmod(max(above, 0), below)
+    numerator, denominator = value.as_integer_ratio()
+    whole, rest = divmod(max(numerator, 0), denominator)
     rule = term(series, "rounding")
-    if rule == "half-even" and 2 * rest == below:
+    if rule == "half-even" and 2 * rest == denominator:
         return whole + whole % 2
-    return whole + (rule != "down" and 2 * rest >= below)
+    return whole + (rule != "down" and 2 * rest >= denominator)
 
 
 def half_up(value: Fraction) -> int:
@@ -122,14 +129,14 @@ def forgone(series: Series, due: date, closed: Closed) -> int:
     """The number of upcoming coupons that a buyer misses by settling ex-coupon on ``due``."""
     dates = periods(series)
     recorded = (
-        record_day(series, it, closed) for it in range(bisect_right(dates, due), len(dates))
+        record_day(series, number, closed) for number in range(bisect_right(dates, due), len(dates))
     )
     return len(list(takewhile(lambda day: business_day(day, 1, closed) <= due, recorded)))
 
 
 def first_coupon(series: Series, due: date, closed: Closed) -> int:
     """The number of the first coupon that the buyer gets in a deal that is due on ``due``."""
-    due = sorted((series.issue_date, due, series.maturity_date))[1]
+    due = sorted((series.issue_date, due, series.maturity_date))[1]  # clamped to the series' life
     return bisect_right(periods(series), due) + forgone(series, due, closed)
 
 
@@ -146,6 +153,7 @@ def _months_later(day: date, months: int, month_end: bool = False) -> date:
 
 
 def _has_whole_tenor(series: Series) -> bool:
+    """Whether the series must run for whole years (or weeks, for "mtb"), with no odd period."""
     is_free = getattr(series.terms, "stub", None) or term(series, "first_coupon_date")
     return series.instrument in ("pib", "sukuk", "mtb") and not is_free
 
@@ -163,11 +171,15 @@ def _grid(series: Series, start: date, sign: int) -> set[date]:
 
 @lru_cache(maxsize=1 << 10)
 def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
-    """The dates that delimit the coupon periods, and for the number of each irregular period the
-    direction in which its notional dates are counted."""
+    """The dates that delimit the coupon periods, and the irregular periods (stubs).
+
+    The latter map a period's number to the direction in which its notional regular dates are
+    counted: 1 forwards from its start, -1 backwards from its end.
+    """
     issue, maturity, stub = series.issue_date, series.maturity_date, term(series, "stub")
     first = term(series, "first_coupon_date")
     begin = first or issue
+    # Regular dates count back from maturity, unless the odd period is the last one.
     at_end = "last" in stub or (first and first not in _grid(series, maturity, -1))
     start, end, sign = (begin, maturity, 1) if at_end else (maturity, begin, -1)
     grid = _grid(series, start, sign)
@@ -175,7 +187,7 @@ def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
     is_whole = _has_whole_tenor(series) and series.instrument != "mtb"
     is_regular = is_whole or end in (*grid, _step(series, [start, *inner[::sign]][-1], sign))
     if not is_regular and stub == ("long-last" if at_end else "long-first"):
-        inner = inner[:-1] if at_end else inner[1:]
+        inner = inner[:-1] if at_end else inner[1:]  # a long stub absorbs its neighbour
     dates = tuple(sorted({issue, begin, *inner, maturity}))
     irregular = {} if is_regular else {len(dates) - 1 if at_end else 1: sign}
     if first and issue != _step(series, start, -1 if at_end else 1 - len(dates)):
@@ -208,8 +220,9 @@ def _years(series: Series, basis: str, number: int, start: date, end: date) -> F
         months = 12 * (end.year - start.year) + end.month - start.month
         return Fraction(30 * months + end.day - cut - min(30, start.day), 360)
     if basis == "ACT/ACT-ISDA":
-        gone = [Fraction(d.timetuple().tm_yday - 1, 365 + isleap(d.year)) for d in (start, end)]
-        return end.year - start.year + gone[1] - gone[0]
+        elapsed = [Fraction(d.timetuple().tm_yday - 1, 365 + isleap(d.year)) for d in (start, end)]
+        return end.year - start.year + elapsed[1] - elapsed[0]
+    # ACT/ACT-ICMA: the share of each regular period that is covered, divided by periods per year.
     shares = (
         Fraction((min(end, last) - max(start, first)).days, (last - first).days)
         for first, last in _notional(series, number)
@@ -218,7 +231,13 @@ def _years(series: Series, basis: str, number: int, start: date, end: date) -> F
 
 
 def _interest(series: Series, number: int, start: date, end: date, basis: str = "") -> Fraction:
-    fixed = {it.number: it.rate_e4 for it in term(series, "fixings") if it.number <= number}
+    """The interest from ``start`` to ``end`` in coupon period ``number``, as a share of face value.
+    A floating rate is the latest fixing up to that period, plus the spread."""
+    fixed = {
+        fixing.number: fixing.rate_e4
+        for fixing in term(series, "fixings")
+        if fixing.number <= number
+    }
     rate = max(fixed[max(fixed)] + term(series, "spread_e4"), 0) if fixed else series.coupon_e4
     years = _years(series, basis or term(series, "day_count"), number, start, end)
     return years * Fraction(rate, PAR_E4)
@@ -245,7 +264,7 @@ def accrued(series: Series, day: date, skipped: int = 0) -> Fraction:
     number = bisect_right(dates, day)
     if not skipped or day in dates:
         return _interest(series, number, dates[number - 1], day)
-    following = sum(coupon_rate(series, it) for it in range(number + 1, number + skipped))
+    following = sum(coupon_rate(series, later) for later in range(number + 1, number + skipped))
     return -_interest(series, number, day, dates[number]) - following
 
 
@@ -282,6 +301,7 @@ class Pricer:
             self._last_payment += coupon_rate(series, first)
 
     def _simple(self, rate: Fraction) -> Fraction:
+        """The clean price at a simple (not compounded) yield or discount rate."""
         interest = rate * self._years
         factor = 1 - interest if self._basis == "discount" else 1 / (1 + interest)
         return PAR_E4 * (self._last_payment * factor - self._accrued)
@@ -302,6 +322,7 @@ class Pricer:
         return half_up(price / self._tick + TIE_MARGIN * bool(self._flows)) * self._tick
 
     def has_yield(self, price_e4: int) -> bool:
+        """Whether a price implies a valid yield."""
         low, high = YIELDS
         if self._flows:
             return price_e4 > 0 and self.price(low) >= price_e4 >= self.price(high)
@@ -316,7 +337,7 @@ class Pricer:
             dirty = Fraction(max(price_e4, 1), PAR_E4) + self._accrued
             return float((self._last_payment / dirty - 1) / self._years)
         low, high = YIELDS
-        for _ in range(64):
+        for _ in range(64):  # bisection; the price falls as the yield rises
             middle = (low + high) / 2
             low, high = (middle, high) if self.price(middle) > price_e4 else (low, middle)
         return low
@@ -328,6 +349,7 @@ def digits(code: str) -> str:
 
 
 def _is_isin(code: str) -> bool:
+    """Whether ``code`` has the form of an ISIN, and a valid Luhn check digit."""
     if not re.fullmatch("[A-Z]{2}[A-Z0-9]{9}[0-9]", code):
         return False
     doubled = "".join(str(2 * int(digit)) for digit in digits(code)[-2::-2])
@@ -343,7 +365,10 @@ def _is_valid_coupon(series: Series) -> bool:
 
 
 def _are_valid_conventions(series: Series) -> bool:
-    kind, numbers = term(series, "coupon_type"), [it.number for it in term(series, "fixings")]
+    kind, numbers = (
+        term(series, "coupon_type"),
+        [fixing.number for fixing in term(series, "fixings")],
+    )
     count = term(series, "yield_day_count") or term(series, "day_count")
     is_set_by_bids = kind == "fixed" and term(series, "bids") == "coupon" and not series.coupon_e4
     first = term(series, "first_coupon_date")
@@ -375,17 +400,17 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
     elif kind == "commodity":
         tenor = maturity == OPEN_ENDED
     elif not _has_whole_tenor(series):
-        tenor = months <= 1200 and len(periods(series)) <= 1000
+        tenor = months <= 1200 and len(periods(series)) <= 1000  # at most 100 years
     elif kind == "mtb":
-        tenor = days % 7 == 0 and days <= 364
-    else:
+        tenor = days % 7 == 0 and days <= 364  # whole weeks, at most 52
+    else:  # 1 to 50 whole years
         tenor = 12 <= months <= 600 and (
             _months_later(issue, months) == maturity or _months_later(maturity, -months) == issue
         )
     is_free = in_force.custom_terms and kind != "commodity"
     limits = (rules.max_balance, rules.supply_limit, rules.window_days, rules.window_limit)
-    countries = [it.country for it in series.tax.countries] if series.tax else []
-    holders = [it.party for it in series.tax.holders or ()] if series.tax else []
+    countries = [rate.country for rate in series.tax.countries] if series.tax else []
+    holders = [rate.party for rate in series.tax.holders or ()] if series.tax else []
     valid = {
         "tenor": tenor,
         "denomination": is_free or series.denomination == DENOMINATIONS.get(kind),

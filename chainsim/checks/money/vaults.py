@@ -1,8 +1,12 @@
-"""The audit's rules for commodities: what a vault states, and what is minted and withdrawn.
+"""The audit's rules for commodity tokens, such as gold; they belong to the check ``securities``.
 
-One vault keeps a series' stock, and co-signs each withdrawal. An attestation must cover the tokens.
-A report may state any stock. What was withdrawn after its count is no longer there, and an earlier
-count never replaces a later one. The findings belong to the check ``securities``.
+One vault keeps the stock behind a token (a *series*), and co-signs each withdrawal. Its
+*attestation* lists the bars, and must cover all tokens. Its *report* states a count of the stock,
+which may fall short. Withdrawals after that count are deducted, and an earlier count never replaces
+a later one.
+
+Each function in ``RULES`` audits one transaction type. It yields *objections* (reasons why the
+ledger should have refused it), and updates the audit's own books if the transaction succeeded.
 """
 
 from __future__ import annotations
@@ -33,9 +37,9 @@ def _attest(step: AuditStep, body: VaultAttest) -> Objections:
         yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     bars: dict[str, str] = {}
     for bar in body.bars:
-        user = books.bars.get(bar.serial, body.series)
-        if bar.serial in bars or user != body.series:
-            yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, user)
+        backed_series = books.bars.get(bar.serial, body.series)
+        if bar.serial in bars or backed_series != body.series:
+            yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, backed_series)
         bars[bar.serial] = body.series
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
     yield from backed(books, replace(security, metal=weight), books.supply[body.series])
@@ -55,7 +59,8 @@ def _report(step: AuditStep, body: VaultReport) -> Objections:
         yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     stock, counted_us = security.metal, security.counted_us
     if body.amount is not None:
-        # The stock and the withdrawals add up to the same total, whenever the report arrives.
+        # ``body.redeemed`` is the total withdrawn at the time of the count. Deduct what has been
+        # withdrawn since, so that it doesn't matter when the report arrives.
         stock = max(0, body.amount + (body.redeemed or 0) - security.withdrawn)
         counted_us = books.now_us if body.counted_us is None else body.counted_us
         if body.counted_us is not None and counted_us < security.counted_us:

@@ -1,6 +1,9 @@
-"""The audit's own table of rules versions: their changes, and the transactions that each reads.
+"""What each version of the ledger's rules changes, as the audit of money knows it.
 
-This is written from nodes/ledger/README.md, and shares nothing with the ledger's own table.
+A chain can upgrade its rules. ``AuditRules`` has a flag for each change of behaviour, and
+``readable`` refuses transactions whose type or fields are newer than the version in force. Both are
+written from nodes/ledger/README.md, which explains each change, and share nothing with the ledger's
+own table.
 """
 
 from __future__ import annotations
@@ -39,11 +42,12 @@ from nodes.ledger.versions import (
 )
 
 MAX_PRICE_E4: Final = 10**9
-"""The highest price in an offer of debt, and under earlier rules in any offer."""
+"""The highest price, scaled by 10,000, in an offer of debt; before version 3, in any offer."""
 
 
 class AuditRules:
-    """The behaviour of one version of the ledger's rules, as flags; see also ``RuleSet``."""
+    """The behaviour of one version of the rules, as flags. The ledger's counterpart is
+    ``RuleSet``."""
 
     def __init__(self, version: int) -> None:
         self.version_in_state: Final = version >= RULES_V2
@@ -93,14 +97,18 @@ def readable(operation: bytes, rules_version: int) -> Transaction | None:
 
 def _version_of(transaction: Transaction) -> int:
     """The first version that has the transaction's type and every field that it sets."""
-    is_dressed = (
+    has_extras = (
         isinstance(transaction.units, tuple) or transaction.reference or transaction.approvals
     )
     body = transaction.body
-    return max(body.SINCE, RULES_V2 if is_dressed else RULES_V1, _version_of_fields(body))
+    return max(body.SINCE, RULES_V2 if has_extras else RULES_V1, _version_of_fields(body))
 
 
 def _version_of_fields(body: Body) -> int:
+    """The first version that accepts the fields which ``body`` sets. The newest cases come first.
+
+    A pattern such as ``urgent=bool()`` matches if that optional field is set at all.
+    """
     match body:
         case RulesUpgrade():
             return body.version

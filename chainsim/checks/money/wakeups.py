@@ -1,6 +1,10 @@
 """Remembers why queued payments and matched trades wait, so the audit retries only what it must.
 
-Everything here follows the audit's own books. Waking too much only costs time.
+After each block, the audit (``queues.py``) verifies that nothing which could settle was left
+waiting. Trying every item each time would be slow. So ``Alarms`` lets an item sleep until an event
+occurs, and ``Lines`` narrows down the payments that a change can have made payable.
+
+Everything here follows the audit's own model, not the ledger. Waking too much only costs time.
 """
 
 from __future__ import annotations
@@ -53,8 +57,9 @@ class _Debtor:
 
     def __init__(self, holding: Holding) -> None:
         self.free: Final = (*holding, "free")
+        """The key of the balance's free (unreserved) part."""
         self.debts: Final[list[tuple[Position, str, int, _Debtor]]] = []
-        """(position, id, amount, payee), sorted."""
+        """The queued payments out of this balance, sorted: (position, id, amount, payee)."""
         self.surplus = 0
         """The net amount that the holding would gain if all queued payments settled."""
 
@@ -62,16 +67,18 @@ class _Debtor:
 class Lines:
     """The queued payments of each payer, and the queue positions that changed since the last try.
 
-    If nothing could settle then, any set that can settle now includes a payment at or after a
-    changed position, and otherwise only payments of those whom it pays, directly or indirectly.
+    If nothing could settle at the last try, any set that can settle now must include a payment at
+    or after a changed position. Its other payments come from that payer's direct or indirect
+    payees.
     """
 
     def __init__(self) -> None:
         self.changed: Final[dict[Holding, Position]] = {}
+        """Payer -> the first position in its queue that has changed."""
         self._debtors: Final[dict[Holding, _Debtor]] = {}
 
     def join(self, payer: Holding, payee: Holding, place: Position, id_: str, amount: int) -> None:
-        debtor, creditor = (self._debtors.setdefault(it, _Debtor(it)) for it in (payer, payee))
+        debtor, creditor = (self._debtors.setdefault(key, _Debtor(key)) for key in (payer, payee))
         insort(debtor.debts, (place, id_, amount, creditor))
         debtor.surplus -= amount
         creditor.surplus += amount
@@ -106,7 +113,9 @@ class _Trial:
         self._losses = defaultdict[_Debtor, int](int)
         """The income of removed payments that is not yet subtracted from ``_cash``."""
         self.lengths: Final[dict[_Debtor, int]] = {}
+        """For each payer, how many of its first payments have not been removed."""
         self.found: Final[set[_Debtor]] = set()
+        """The payers whose remaining payments might settle."""
 
     def downstream(self, start: _Debtor, place: Position) -> set[_Debtor]:
         """The balances that ``start`` pays, directly or indirectly, including itself. Empty if
