@@ -1,6 +1,12 @@
-"""Rules for execution, checkpoints, state transfer and replies (3, 6, 7, 9, 10, 22, 27 to 31).
+"""The PBFT specification's rules for execution, checkpoints, state transfer and replies.
 
-Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+Each ``may_…`` function judges one step of an honest validator against ``Facts``, the known state of
+the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule numbers
+(3, 6, 7, 9, 10, 22, 27 to 31) refer to consensus/pbft/README.md.
+
+Q is the size of a quorum. An *epoch* is a period with one validator set, which an ``era``
+describes. ``facts.beyond_f`` means that more than f validators are Byzantine, so some rules can't
+hold.
 """
 
 from __future__ import annotations
@@ -21,7 +27,9 @@ class Request(NamedTuple):
     number: int
     code: str
     of_honest: bool
+    """Whether the client is honest."""
     submitted: bool
+    """Whether the client really sent this request."""
 
 
 class Block(NamedTuple):
@@ -64,8 +72,8 @@ def may_execute(facts: Facts, node: Validator, block: Block) -> str:
 def result_fault(facts: Facts, block: Block) -> str:
     """Report a block whose result differs from another execution of the same batch on the same
     parent (rule 7); "" if the results agree."""
-    found = (block.header, block.state, block.replies)
-    if facts.results.get((block.parent, block.batch), found) != found:
+    result = (block.header, block.state, block.replies)
+    if facts.results.get((block.parent, block.batch), result) != result:
         return f"rule 7: its result for block {block.sequence} differs from another validator's"
     return ""
 
@@ -78,9 +86,9 @@ def _requests_fault(facts: Facts, block: Block) -> str:
         who = f"request {request.number} of {request.client}"
         if request.of_honest and not request.submitted:
             return f"rule 3: {who} took effect, although the client never signed it"
-        here = (block.sequence, index)
-        first = facts.effective.get((request.client, request.number), here)
-        if first != here and not facts.beyond_f:
+        position = (block.sequence, index)
+        first = facts.effective.get((request.client, request.number), position)
+        if first != position and not facts.beyond_f:
             return f"rule 30: {who} took effect at {first[0]} and again at {block.sequence}"
     return ""
 
@@ -133,11 +141,11 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
 def boundary(facts: Facts, ordered: int) -> int:
     """The last sequence number of an epoch whose reconfiguration was ordered at ``ordered``: the
     first checkpoint at or after ``ordered`` + log window - 1 (rule 27)."""
-    return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval
+    return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval  # rounded up
 
 
 def may_end_epoch(facts: Facts, sequence: int) -> str:
-    """Rule 27: an epoch may end only at its scheduled boundary B."""
+    """Rule 27: an epoch may end only at its scheduled ``boundary``."""
     if facts.scheduled != sequence:
         return f"rule 27: an epoch ended at {sequence}, not at {facts.scheduled}"
     return ""

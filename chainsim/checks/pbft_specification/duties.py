@@ -1,15 +1,16 @@
-"""Liveness rules: actions that a validator must take after repeated requests (rules 12, 14, 16, 17,
-19 and 21).
+"""The PBFT specification's liveness rules: what a validator must do after repeated requests.
 
 A *reminder* is an intact message of an honest node that a validator processed and that requires an
 action, its *duty*. The duty is missed after ``REMINDERS`` reminders without the action. A reminder
 counts only if, since the last one that counted,
 
-- half a status interval has passed on the validator's own clock (the rate limit of rule 32), and
+- half a status interval (the period of the STATUS heartbeat) has passed on the validator's own
+  clock, which is the rate limit of rule 32, and
 - the writes pending then have become durable, so that an answer would have been sent (rule 23).
 
-Virtual time plays no part, so pauses, queues and slow machines cannot cause a miss. Each ``owes_``
-function takes one reminder and describes the missed duty, or returns "".
+The simulator's time plays no part, so pauses, queues and slow machines cannot cause a miss. Each
+``owes_`` function takes one reminder and describes the missed duty, or returns "". The rule numbers
+refer to consensus/pbft/README.md. A validator's ``place`` is (epoch, view, whether it is active).
 
 Rule 16 allows n-f-1 more reminders, because members answer in turns. No duty applies during state
 transfer, or with more than f Byzantine validators; a restart resets the counts.
@@ -36,8 +37,8 @@ JOIN: Final = "join"
 OPEN: Final = "open"
 
 REMINDERS: Final = 6
-"""Reminders after which a duty is missed. They span two status intervals and one more reminder: the
-rules let a validator wait for a second STATUS, and forward a request only once per interval."""
+"""The number of reminders after which a duty is missed. Six span more than two status intervals:
+the rules let a validator wait for a second STATUS, and forward a request only once per interval."""
 
 
 def discharge(node: Validator, action: str, peer: str | None = None) -> None:
@@ -110,8 +111,8 @@ def owes_joining(facts: Facts, node: Validator, message: ViewChange, now: Moment
 
 
 def owes_opening(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
-    """Check that a view's primary sends NEW-VIEW once a quorum, itself included, keeps requesting
-    that view (PBFT rule 14). Return the violation's message, or an empty string."""
+    """Rule 14: a view's primary must send NEW-VIEW once a quorum, itself included, keeps requesting
+    that view."""
     epoch, view = message.epoch, message.view
     if _place(facts, node) != (epoch, view, False):
         return ""

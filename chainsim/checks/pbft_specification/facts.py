@@ -1,6 +1,12 @@
-"""The known facts of a run (numbers, names and digests), with queries over them.
+"""The state of the PBFT specification: what is known about a run so far, with queries over it.
 
-Even the quorum arithmetic is independent of ``consensus/``, so that the two share no bug.
+``steps.py`` adds each step of an honest validator to ``Facts``, and the rules in ``votes.py``,
+``views.py`` and ``chain.py`` read them. A statement (a vote or proposal) is *justified* if its
+honest signer's steps so far entitle it to sign that. An *epoch* is a period with one validator set.
+
+Rule numbers refer to consensus/pbft/README.md, and single letters (P, C, V, O, K, L) to Castro and
+Liskov's paper. Even the quorum arithmetic is written again here, so that it shares no bug with
+``consensus/``.
 """
 
 from __future__ import annotations
@@ -92,7 +98,7 @@ class Moment(msgspec.Struct, frozen=True):
 
 
 OwnOrder = Callable[[int, tuple[str, ...], int], str]
-"""A variant's order of primaries: maps (epoch, members, view) to the primary."""
+"""A subclassed protocol's own order of primaries: maps (epoch, members, view) to the primary."""
 
 
 class Era:
@@ -117,7 +123,8 @@ class Era:
         listed: tuple[str, ...] = (),
         own_order: OwnOrder | None = None,
     ) -> None:
-        """``listed`` has the validators that the chain lets lead; it is empty if all may."""
+        """``first`` is the epoch's first sequence number. ``listed`` names the validators that may
+        lead, and is empty if all may."""
         self.epoch: Final = epoch
         self.first: Final = first
         self.members: Final = members
@@ -158,7 +165,8 @@ class Validator:
         self.signed_digests: dict[tuple[str, int, int, int], bytes] = {}
         """(kind, epoch, view, sequence) -> the only digest that may be signed there (rule 24)."""
         self.committed_out: dict[int, tuple[int, int, bytes]] = {}
-        """Sequence -> (epoch, view, digest) of the highest COMMIT that went out."""
+        """Sequence -> (epoch, view, digest) of the validator's sent COMMIT with the highest
+        view."""
         self.heard: defaultdict[Statement, set[str]] = defaultdict(set)
         """Received statement -> its signers, without forgeries."""
         self.view_changes: dict[tuple[str, bytes], ViewChange] = {}
@@ -189,7 +197,7 @@ class Validator:
             return
         self.place = self.stable = self.executed = None
         if not self.max_executed:
-            self.executed = 0  # what else its disk may hold it executes again first
+            self.executed = 0  # any blocks on its disk will first be executed again
         self.owes.clear()
         self.accepted.clear()
         self.timer = False
@@ -299,7 +307,7 @@ class Facts:
         return certifiers
 
     def backers(self, validator: Validator, statement: Statement) -> set[str]:
-        """The validators whose vote for ``statement`` ``validator`` has, including its own."""
+        """The members whose vote for ``statement`` is known to ``validator``, itself included."""
         era = self.era(statement[1])
         if era is None:
             return set()

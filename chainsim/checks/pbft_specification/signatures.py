@@ -1,7 +1,8 @@
-"""Verifies the votes of Byzantine signers with an independent encoding (rule 2).
+"""Verifies the votes of Byzantine signers for the PBFT specification (rule 2).
 
-Honest votes are known from the trace. A Byzantine vote may have any content, but counts only with a
-valid signature.
+Honest votes are known from the run's trace. A Byzantine vote may have any content, but counts only
+with a valid signature. The signed bytes are rebuilt here, without the protocol's own encoder, so
+that the two share no bug. A ``Statement`` is (kind, epoch, view, sequence, digest).
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
-"""The specification as a state machine that accepts or rejects each step of an honest validator.
+"""The PBFT specification as a state machine that accepts or rejects each step of an honest
+validator.
 
-A step is validated by the rules in ``votes``, ``views`` and ``chain``, then added to the facts.
-Rule 33 is checked here.
+``chainsim.checks.conformance`` calls one method of ``Specification`` for each step in a run's
+trace, such as ``prepares`` or ``sends``. The step is validated by the rules in ``votes``, ``views``
+and ``chain``, and then added to ``Facts``, the known state of the run.
+
+A ``fault`` is the text of a broken rule, or "" if there is none. Rule numbers refer to
+consensus/pbft/README.md. A validator's ``place`` is (epoch, view, whether the view is active), or
+None while it is unknown after a restart.
 """
 
 from __future__ import annotations
@@ -105,15 +111,15 @@ class Specification:
 
     def enters(self, node: Validator, view: int) -> str:
         """Validate that ``node`` enters ``view``."""
-        fault, ways = may_enter(self.facts, node, view)
+        fault, entries = may_enter(self.facts, node, view)
         node.resuming = False
-        for entry in ways:
+        for entry in entries:
             here = (entry.epoch, entry.view)
             node.entered.add(here)
             if entry.order is not None:
                 node.prescribed.setdefault(here, []).append(entry.order)
-        if len({entry.epoch for entry in ways}) == 1:
-            node.place = (ways[0].epoch, view, True)
+        if len({entry.epoch for entry in entries}) == 1:
+            node.place = (entries[0].epoch, view, True)
         return fault
 
     def stabilises(self, node: Validator, sequence: int, digest: bytes) -> str:
@@ -152,8 +158,8 @@ class Specification:
         node.executed = block.sequence
         node.max_executed = max(node.max_executed, block.sequence)
         node.self_executed.add(block.sequence)
-        found = (block.header, block.state, block.replies)
-        facts.results.setdefault((block.parent, block.batch), found)
+        result = (block.header, block.state, block.replies)
+        facts.results.setdefault((block.parent, block.batch), result)
         facts.states.setdefault(block.header, (block.state, block.replies))
         discharge(node, EXECUTE)
         for index, request in enumerate(block.requests):
@@ -275,9 +281,10 @@ class Specification:
     def _contradicted_order(
         self, node: Validator, message: NewView, order: dict[int, frozenset[bytes]]
     ) -> str:
+        """Report a digest that the primary accepted although its own NEW-VIEW has another."""
         for sequence, digests in order.items():
-            done = node.accepted.get((message.epoch, message.view, sequence))
-            if done is not None and done not in digests:
+            accepted = node.accepted.get((message.epoch, message.view, sequence))
+            if accepted is not None and accepted not in digests:
                 return f"rule 14: accepted a digest at {sequence} that differs from its NEW-VIEW"
         return ""
 
@@ -315,6 +322,7 @@ class Specification:
             self.receives(node, proposer, (PROPOSAL, message.epoch, view, sequence, digest))
 
     def _is_authentic(self, message: ViewChange | NewView, kind: str) -> bool:
+        """Whether the sender is Byzantine, or has really signed ``message``."""
         signer = self.facts.validators.get(message.sender)
         return signer is None or (
             signer.signed_digests.get((kind, message.epoch, message.view, 0)) == message.name

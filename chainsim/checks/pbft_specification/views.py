@@ -1,6 +1,11 @@
-"""Rules for leaving and entering views, and for VIEW-CHANGE and NEW-VIEW (rules 12 to 20).
+"""The PBFT specification's rules for view changes (rules 12 to 20 of consensus/pbft/README.md).
 
-Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+Each ``may_…`` or ``…_fault`` function judges a step or a message against ``Facts``, the known state
+of the run. It returns the reason why that is forbidden, or "" if it is allowed.
+
+Q is the size of a quorum, and an ``era`` describes one epoch's validator set. A validator's
+``place`` is (epoch, view, whether the view is active). It is None after a restart, and then every
+epoch is tried.
 """
 
 from __future__ import annotations
@@ -35,6 +40,8 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
         others = [v for name, v in wanted.items() if name != node.name and name in era.members]
         if sum(v >= view for v in others) >= era.weak_quorum:
             return ""
+        # A validator that awaits a view may move on if that view's primary is Byzantine (not among
+        # the honest ``facts.validators``) and has sent a NEW-VIEW, which may have been invalid.
         pending = place is None or (not place[2] and view == place[1] + 1)
         invalid = (
             era.primary(view - 1) not in facts.validators and (epoch, view - 1) in node.new_views
@@ -85,6 +92,7 @@ def view_change_fault(facts: Facts, message: ViewChange) -> str:
 
 
 def _stable_fault(facts: Facts, message: ViewChange) -> str:
+    """Rule 13: a VIEW-CHANGE must prove its stable checkpoint with a quorum of CHECKPOINTs."""
     if message.stable == 0:
         return "rule 13: a CHECKPOINT is listed for the genesis" if message.proof else ""
     # The checkpoint that began this epoch was signed by the committee before (rule 27).
@@ -153,15 +161,18 @@ def new_view_fault(
         return f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary", {}
     voters: dict[str, ViewChange] = {}
     for sender, name in message.named:
-        found = known.get((sender, name))
-        if found is None:
+        view_change = known.get((sender, name))
+        if view_change is None:
             return f"rule 15: the NEW-VIEW names a VIEW-CHANGE of {sender} that never arrived", {}
-        if (found.epoch, found.view) != (message.epoch, message.view):
-            return f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {found.view}", {}
-        fault = view_change_fault(facts, found)
+        if (view_change.epoch, view_change.view) != (message.epoch, message.view):
+            return (
+                f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {view_change.view}",
+                {},
+            )
+        fault = view_change_fault(facts, view_change)
         if fault:
             return f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}", {}
-        voters[sender] = found
+        voters[sender] = view_change
     if len(voters) < era.quorum:
         return f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs", {}
     order = selected(facts, voters.values())

@@ -1,6 +1,12 @@
-"""Rules for accepting, preparing, committing and buffering (rules 3 to 5, 12, 24 and 32).
+"""The PBFT specification's rules for accepting, preparing, committing and buffering messages.
 
-Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+Each ``may_…`` function judges one step of an honest validator against ``Facts``, the known state of
+the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule numbers
+(3 to 5, 12, 24 and 32) refer to consensus/pbft/README.md.
+
+Q is the size of a quorum, h the last stable checkpoint, and L the window of sequence numbers above
+it. An ``era`` describes one epoch's validator set. A validator's ``place`` is (epoch, view, whether
+the view is active), or None while it is unknown after a restart.
 """
 
 from __future__ import annotations
@@ -128,8 +134,8 @@ def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes |
     if (epoch, view) < node.left:
         return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.justified[node.name]:
-        led = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
-        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {led}"
+        verb = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
+        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {verb}"
     return ""
 
 
@@ -153,8 +159,11 @@ def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes)
 
 
 def may_keep(facts: Facts, table: str, peak: int) -> str:
-    """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity. The log covers (h, h +
-    L]; early messages are capped per sender, so that a flood cannot displace others."""
+    """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity.
+
+    The log covers the L sequence numbers above h. Early messages are capped per sender, so that a
+    flood cannot displace those of others.
+    """
     what, capacity = _BUFFERS[table]
     limit = capacity(facts.window)
     if peak <= limit:

@@ -1,5 +1,8 @@
 """No honest validator is ever proven to have misbehaved (rule 33)."""
 
+# An *accusation* is a validator's report of misbehaviour, usually with two conflicting signed
+# messages as evidence. The rule number refers to consensus/pbft/README.md.
+
 from __future__ import annotations
 
 from chainsim.checks.base import Check, Text
@@ -23,6 +26,7 @@ class Accusations(Check):
         protocol = context.protocol
         self.names = (protocol.proposal.TYPE, *(kind.TYPE for kind in protocol.changes[:1]))
         self._culprits: dict[NodeId, None] = {}
+        """The validators that honest ones have accused, as an ordered set."""
         self._forgetful: set[NodeId] = set()
         """Validators that lost their votes in a restart (QBFT rule 19)."""
         self._acted = False
@@ -39,12 +43,14 @@ class Accusations(Check):
         if record.node not in self.context.honest:
             return  # a Byzantine node's accusation proves nothing
         self._culprits[record.culprit] = None
+        # A validator that forgot its votes may contradict them, but its checkpoints can't change.
         forgot = record.culprit in self._forgetful and record.kind != "conflicting-checkpoint"
         if record.culprit in self.context.honest and not forgot:
             what = Text("accused {0} of {1}, but {0} is honest", record.culprit, record.kind)
             self.fail(record.at_us, record.node, 0, what + self._describe(record.evidence))
 
     def _describe(self, evidence: Misbehaviour | None) -> str:
+        """A clause on whether an accusation's evidence verifies; empty without evidence."""
         context = self.context
         if evidence is None or evidence.first.epoch != context.committee.epoch:
             return "" if evidence is None else f" (in epoch {evidence.first.epoch})"

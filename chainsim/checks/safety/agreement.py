@@ -5,6 +5,10 @@ gives digests of its own blocks, those must be equal as well, and a block's pare
 at the index before.
 """
 
+# A *batch* is the list of requests that consensus orders at one height (or *sequence*); executing
+# it gives the block's *header*. An *external protocol* runs in another process, and calls a height
+# an *index* and a view a *term*.
+
 from __future__ import annotations
 
 from functools import partial
@@ -37,23 +41,29 @@ class Agreement(Check):
         self._decided: dict[Sequence, tuple[Digest, AtHeight]] = {}
         """Sequence -> the digest and record of the first decision."""
         self._headers: dict[Sequence, tuple[Digest, AtHeight]] = {}
+        """Sequence -> the hash and record of the first header."""
         self._forgotten = 0
+        """The number of heights that were compared and then dropped to save memory."""
         self._diverged: Final[set[NodeId]] = set()
+        """The validators that the fault ``diverge`` has made miscalculate a block."""
         self._last_commit: Final[dict[NodeId, Reached]] = {}
         self._is_external: Final = Packet in context.protocol.others
         self._with_digest: dict[Sequence, Reached] = {}
-        """The first decision of each index that has an external protocol's own digest."""
+        """The first decision at each index that carries an external protocol's own block digest,
+        which is in the record's ``cause``."""
         self._invented: Final[set[tuple[NodeId, Sequence]]] = set()
         """The decisions of values that were never submitted; they are recorded as no-ops."""
         self._tips: Final[dict[NodeId, tuple[Sequence, Digest]]] = {}
         self._differed: Final[dict[NodeId, list[Sequence]]] = {}
         """The heights at which each validator held another header than the first."""
         self._astray: Final[dict[NodeId, Sequence]] = {}
-        """Each validator's highest conflict, until it holds the first header at or above that."""
+        """The highest height at which each validator is in conflict with the first decision. The
+        entry goes once the validator holds the first header of that height or a later one."""
         self._is_mixed = False
         """Whether the first headers belong to more than one branch."""
         self._epochs: Final = Epochs(context.committee)
-        """Followed only under ``consensus.quorum``, which may be unsafe for some of the sets."""
+        """The validator sets. They are followed only if the scenario overrides the quorum size
+        (``consensus.quorum``), to explain a fork by a quorum that is too small."""
         self._unexplained: Sequence | None = None
         """The height of the first finding, while that is a fork without an explanation."""
 
@@ -79,6 +89,7 @@ class Agreement(Check):
             self._follow(record)
 
     def _follow(self, record: Executed | Installed) -> None:
+        """Compare a validator's new header with the first one at that height."""
         node, height = record.node, record.sequence
         self._is_mixed |= node in self._astray and height not in self._headers
         self._tips[node] = height, record.header_hash
@@ -135,11 +146,12 @@ class Agreement(Check):
         record: AtHeight,
         digest: Digest,
     ) -> None:
-        found = known.get(record.sequence)
-        if found is None:
+        """Report ``digest`` if it differs from the first one in ``known`` at the record's height,
+        with the most specific explanation. ``what`` is "batch" or "header"."""
+        if record.sequence not in known:
             known[record.sequence] = digest, record
             return
-        first, earlier = found
+        first, earlier = known[record.sequence]
         if first != digest:
             self._astray[record.node] = max(record.sequence, self._astray.get(record.node, 0))
             who, before, view = earlier.node, _view(earlier), _view(record)
@@ -147,12 +159,9 @@ class Agreement(Check):
                 text = Text("executed the batch differently from {}: {}", who, how)
                 self.fail_at(record, text, what)
                 return
-            own = self._last_commit.get(record.node)
-            if own and (own.at_us, own.sequence, own.digest) == (
-                record.at_us,
-                record.sequence,
-                first,
-            ):
+            commit = self._last_commit.get(record.node)
+            decision = record.at_us, record.sequence, first
+            if commit and (commit.at_us, commit.sequence, commit.digest) == decision:
                 mismatch = "decided digest {}, but delivered a batch whose Batch.digest is {}"
                 self.fail_at(record, Text(mismatch, short(first), short(digest)), what)
                 return
@@ -180,25 +189,28 @@ class Agreement(Check):
         self.findings[0] = replace(first, what=first.what + why, text=Text("{}{}", first.text, why))
 
     def _certified(self, record: AtHeight) -> dict[Digest, View]:
-        """The executed batch with its view, or nothing unless the first committee certified it."""
+        """Map the executed batch to its view, if the genesis validators certified it; else {}."""
         if type(record) is not Executed or record.block is None:
             return {}
         proof, committee = record.block.certificate, self.context.committee
         verify = self.context.verifier.verify
         authentic = partial(signed_by_member, self.context.chain, committee, verify)
-        is_its = (proof.sequence, proof.digest) == (record.sequence, record.batch_digest)
-        is_valid = is_its and commit_certificate_is_valid(proof, committee, authentic)
+        is_for_batch = (proof.sequence, proof.digest) == (record.sequence, record.batch_digest)
+        is_valid = is_for_batch and commit_certificate_is_valid(proof, committee, authentic)
         return {proof.digest: proof.view} if is_valid else {}
 
     def finish(self, end: RunEnd) -> CheckResult:
-        """The verdict, with its ``repair`` if the validators' last headers lie on one chain."""
+        """The verdict. After a fork, its ``repair`` says if the validators ended on one chain."""
         self.findings[:1] = [with_balance(first, end, self.shown) for first in self.findings[:1]]
         result, tips = self.result(), set(self._tips.values())
         if result.ok or self._is_external:  # an external protocol's own log can't be seen
             return result
         united = f"all honest validators{' with a trace' * bool(end.untraced)} now hold one ledger"
         if not (self._astray or self._is_mixed):
-            replaced = (_replaced(node, min(it), max(it)) for node, it in self._differed.items())
+            replaced = (
+                _replaced(node, min(heights), max(heights))
+                for node, heights in self._differed.items()
+            )
             return replace(result, repair="; ".join((*replaced, united)))
         if len(tips) == 1 and min(tips)[0] >= max(self._astray.values(), default=0):
             return replace(result, repair=f"a first decision was undone; {united}", reverted=True)

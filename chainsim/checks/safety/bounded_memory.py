@@ -51,7 +51,7 @@ class BoundedMemory(Check):
     def on_record(self, record: Record) -> None:
         event, height = (record.event, record.sequence) if type(record) is Reached else ("", 0)
         count = self._occasions[record.node, event] = self._occasions[record.node, event] + 1
-        if count.bit_count() == 1:  # 1, 2, 4, 8, ...
+        if count.bit_count() == 1:  # inspect a node only at the 1st, 2nd, 4th, 8th, ... such event
             self._inspect(record.at_us, record.node, height, pruned=event == STABLE)
 
     def _inspect(self, at_us: int, id_: NodeId, height: Sequence, *, pruned: bool = False) -> None:
@@ -64,6 +64,7 @@ class BoundedMemory(Check):
 
     def at_end(self, end: RunEnd) -> None:
         window, future = self.context.parameters.window, profile_of(self.context).buffered
+        # A sender has three messages for each slot: a proposal, a PREPARE and a COMMIT.
         limits = {"future": future, "early": 3 * window, "slots": window}
         for client in self.context.clients:
             self._inspect(end.at_us, client, 0)

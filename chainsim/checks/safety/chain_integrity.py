@@ -7,6 +7,9 @@ COMMITs from a quorum of distinct validators. Certificates are not checked for o
 clocks for opaque or crash-tolerant ones.
 """
 
+# An *opaque* protocol is one whose messages the checks can't read, such as Raft. An *epoch* is a
+# period with one validator set. Each ``_…_problem`` method describes a violation, or returns "".
+
 from __future__ import annotations
 
 from msgspec.structs import replace
@@ -43,7 +46,7 @@ class ChainIntegrity(Check):
         self._height: Sequence = 0
         self._certificates = 0
         self._ignored_change = ""
-        """A statement of the first reconfiguration, if the protocol can't follow any."""
+        """A note on the first change of the validator set, if the protocol has a fixed set."""
 
     def on_record(self, record: Record) -> None:
         if record.node not in self.context.honest:
@@ -104,8 +107,8 @@ class ChainIntegrity(Check):
         proposed_us = block.batch.time_us if block.batch.requests else time_us
         if header.time_us != max(time_us, proposed_us):
             times = header.time_us, time_us, proposed_us
-            found, last, proposed = (moment(self.context.clock, it) for it in times)
-            return Text("block time {}, not the later of {} and {}", found, last, proposed)
+            stated, last, proposed = (moment(self.context.clock, at_us) for at_us in times)
+            return Text("block time {}, not the later of {} and {}", stated, last, proposed)
         return ""
 
     def _date_problem(self, record: Executed, header: Header) -> Words:
@@ -115,8 +118,10 @@ class ChainIntegrity(Check):
         protocol = self.context.protocol
         if header.time_us <= latest_us or protocol.opaque or protocol.fault_model == "crash":
             return ""
-        found, now = (moment(self.context.clock, it) for it in (header.time_us, record.at_us))
-        return Text("block time {} at time {} exceeds the drift bound", found, now)
+        stated, now = (
+            moment(self.context.clock, at_us) for at_us in (header.time_us, record.at_us)
+        )
+        return Text("block time {} at time {} exceeds the drift bound", stated, now)
 
     def _content_problem(self, block: Block) -> Words:
         header, requests, receipts = block.header, block.batch.requests, block.receipts
@@ -158,6 +163,8 @@ class ChainIntegrity(Check):
         place = (header.height, certificate.epoch, certificate.view, header.batch_digest)
         valid = self._valid_votes.setdefault(place, {})
         for vote in certificate.votes:
+            # Validators share vote objects, so one that has been verified before needs no second
+            # look.
             if valid.get(vote.sender) is vote and vote.sender not in signers:
                 signers.add(vote.sender)
             elif (vote.chain, vote.epoch, vote.view, vote.sequence) != wanted:

@@ -1,4 +1,11 @@
-"""Counts the claimed votes behind a claim with the rule ``backed`` or ``covers``."""
+"""Stores the votes that nodes claim to have cast, so that the check ``claims`` can count them.
+
+A *claim* is a key and a value that a user's protocol states for the checks. A node claims its vote,
+such as ``vote/4 = "a"``. Another claim, with the rule ``backed`` or ``covers``, then says that a
+quorum voted for that value, or for at least that value. ``ClaimedVotes.backers`` finds who did.
+
+Memory is bounded, so old votes are evicted. A claim whose votes may be gone always passes.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +19,7 @@ from consensus.effects import Claim
 from consensus.types import Committee, NodeId
 
 FILTER_SIZE: Final = 1 << 23
-"""The number of checksums by which evicted keys are told from keys without a vote."""
+"""The size of the table of checksums that remembers which keys may have been evicted."""
 
 
 class ClaimedVotes:
@@ -49,15 +56,16 @@ class ClaimedVotes:
         observed: Collection[NodeId],
         matches: Callable[[Claimed], bool],
     ) -> list[NodeId]:
-        """The distinct members among a claim's signers that may have cast a vote that ``matches``.
+        """The members among a claim's signers (``claim.by``, or all) that may have cast a vote for
+        which ``matches`` is true.
 
         Only the votes of the ``observed`` nodes are known, so all other members count.
         """
-        signers = [it for it in committee.ids if claim.by is None or it in claim.by]
+        signers = [node for node in committee.ids if claim.by is None or node in claim.by]
         if self.may_lack(claim.key):
             return signers
         voters = {vote.node for vote in self.of(claim.key) if matches(vote)}
-        return [it for it in signers if it in voters or it not in observed]
+        return [node for node in signers if node in voters or node not in observed]
 
 
 def _checksum(key: str) -> int:

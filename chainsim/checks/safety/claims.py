@@ -4,6 +4,10 @@ A claim is an invariant that the protocol states itself, such as "my vote in ter
 without claims doesn't list this property. Claims change neither a run's timing nor its digest or
 trace; ``exhaust`` and deployed networks ignore them. Sweeps group violations by the first word of
 the key, and ``Finding.claims`` holds the offending claims.
+
+Each claim has a key, a value and a *rule*. The rule ``same`` forbids another value for the key;
+``grows``, ``at-least`` and ``at-most`` compare with the stored value; ``backed`` and ``covers``
+need a quorum of claimed votes (``claimed_votes.py``).
 """
 
 from __future__ import annotations
@@ -25,9 +29,8 @@ from consensus.errors import IncomparableClaims
 from consensus.types import Committee, NodeId
 
 MAX_KEYS: Final = 100_000
-"""Beyond this many keys, the one that was stored longest ago is forgotten. That may hide a
-violation, but never causes one: every claim about a key without a value passes. The same
-number of votes is kept."""
+"""Maximum number of stored keys, and of stored votes; the oldest is then forgotten. That may hide a
+violation but never causes one, because any claim about an unknown key passes."""
 SHOWN_CHARACTERS: Final = 120
 """A finding abbreviates longer keys and values."""
 
@@ -39,6 +42,7 @@ _FORBIDDEN: Final = {
     "at-least": "a smaller",
     "at-most": "a larger",
 }
+"""For each rule of a claim, the words for the value that it forbids."""
 
 
 class Claims(Check):
@@ -51,11 +55,12 @@ class Claims(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._stored: Final[OrderedDict[tuple[NodeId, str], Claimed]] = OrderedDict()
-        """The first claim of each key's present value, by node (empty for the cluster) and key."""
+        """(node, key) -> the claim that first stated the key's present value. The node is "" for a
+        claim about the whole cluster."""
         self._votes: Final = ClaimedVotes(MAX_KEYS)
         self._epochs: Final = Epochs(context.committee)
         self._killed: Final[set[NodeId]] = set()
-        """The nodes whose last votes may be missing from the trace."""
+        """The real processes that were stopped, whose last votes may be missing from the trace."""
         self._postponed: Final[list[Claimed]] = []
         """Claims without a quorum so far, whose votes or committee the trace may show late."""
         self._rules: Final[Counter[str]] = Counter()
@@ -70,8 +75,9 @@ class Claims(Check):
         if type(record) is Claimed:
             self._rules[record.claim.rule] += 1
             if record.claim.rule in QUORUM_RULES:
-                # The trace may show a vote late if it merges real processes, and a committee late
-                # while the validators change. A claim that lacks its quorum is then judged last.
+                # A trace merged from real processes may show a vote late. During a change of the
+                # validators, any trace may show the new set late. In both cases, a claim that
+                # lacks its quorum is judged again at the end.
                 is_final = self.context.lossless and not self._epochs.is_changing
                 self._count_votes(record, is_final=is_final)
             else:
@@ -85,7 +91,8 @@ class Claims(Check):
             self._killed.add(record.node)
 
     def has_failed_for_good(self) -> bool:
-        return bool(self.findings) and not self._postponed  # these may give an earlier finding
+        # A postponed claim may still give an earlier finding.
+        return bool(self.findings) and not self._postponed
 
     def at_end(self, end: RunEnd) -> None:
         for record in self._postponed:
@@ -135,7 +142,9 @@ class Claims(Check):
     def _shortfall(self, record: Claimed, committee: Committee, backers: list[NodeId]) -> str:
         """Describe who backs a claim that lacks a quorum, and why the others don't count."""
         claim, honest = record.claim, self.context.honest
-        counted = ", ".join(it if it in honest else f"Byzantine {it}" for it in backers) or "none"
+        counted = (
+            ", ".join(id_ if id_ in honest else f"Byzantine {id_}" for id_ in backers) or "none"
+        )
         relation = "=" if claim.rule == "backed" else "<="
         opening = (
             f"relied on a quorum for {_shown(claim.key)} {relation} {_shown(claim.value)}, but has "
@@ -149,13 +158,14 @@ class Claims(Check):
             if node not in committee:
                 sentences.append(f"The signer {_shown(node)} is not a validator")
             elif node in backers:
-                sentences += [f"{node} is listed {count} times"] * (count > 1)
+                if count > 1:
+                    sentences.append(f"{node} is listed {count} times")
             elif node in votes:
                 sentences.append(f"{node} claimed {_shown(votes[node])}")
             else:
                 absent.append(node)
         if len(signers) < committee.safe_quorum:
-            unlisted = ", ".join(it for it in committee.ids if it not in signers)
+            unlisted = ", ".join(id_ for id_ in committee.ids if id_ not in signers)
             sentences.append(f"The signers don't include {unlisted}")
         if absent:
             sentences.append(f"{', '.join(absent)} claimed no vote for this key")
@@ -190,7 +200,9 @@ class Claims(Check):
             self.findings[-1] = replace(self.findings[-1], claims=claims)
 
     def result(self) -> CheckResult:
-        return replace(super().result(), claim_rules=tuple(it for it in RULES if it in self._rules))
+        return replace(
+            super().result(), claim_rules=tuple(rule for rule in RULES if rule in self._rules)
+        )
 
     def is_listed(self) -> bool:
         return bool(self._rules)

@@ -11,6 +11,10 @@ More than f Byzantine validators can confirm a true result before any honest one
 a result is judged when that block arrives.
 """
 
+# A client *confirms* a result when it accepts it as final. An *entry node* is a node through which
+# a client sends, and whose single reply it trusts. The fault ``diverge`` makes an honest validator
+# miscalculate a block.
+
 from __future__ import annotations
 
 from collections import Counter, defaultdict
@@ -42,6 +46,7 @@ from nodes.client import QUEUE_FULL
 from nodes.ledger.values.receipts import Receipt
 
 _Place = tuple[Sequence, int]
+"""A position in the chain: (height, index in the block)."""
 
 
 class ClientHistory(BlockProperty):
@@ -73,6 +78,7 @@ class ClientHistory(BlockProperty):
         self._untrusted: list[tuple[NodeId, str, int, Outcome | None]] = []
         """(entry node, party, request number, result) of each answer of a Byzantine entry node."""
         self._miscalculated: set[Outcome] = set()
+        """The wrong results of validators that the fault ``diverge`` has hit."""
         self._misled: list[str] = []
         """The party of each confirmed result that only a diverged ledger holds."""
         self._top: Sequence = 0
@@ -80,7 +86,7 @@ class ClientHistory(BlockProperty):
         self._ahead: dict[Sequence, Block] = {}
         """The blocks above ``_top``, which only Byzantine validators have executed."""
         self._early: defaultdict[Sequence, list[Final]] = defaultdict(list)
-        """The confirmations of results in those blocks."""
+        """By height, the confirmations of results in the blocks of ``_ahead``."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
@@ -147,7 +153,7 @@ class ClientHistory(BlockProperty):
             self._on_final(final)
 
     def _is_early(self, record: Final, outcome: Outcome) -> bool:
-        """Whether a result is true of a block that no honest validator has executed yet."""
+        """Whether a result matches a block that only Byzantine validators have executed so far."""
         block = self._ahead.get(outcome.height)
         if block is None or not 0 <= outcome.index < len(block.receipts):
             return False
@@ -160,13 +166,17 @@ class ClientHistory(BlockProperty):
         return self._receipts.get(place, {}).get(self.branch.hashes.get(place[0], b""))
 
     def _block_with(self, record: Final, outcome: Outcome) -> Digest | None:
-        """The hash of a block of any branch that has a confirmed result."""
+        """The hash of the block, on any branch of a fork, that holds a confirmed result; or
+        None."""
         wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
         receipts = self._receipts.get((outcome.height, outcome.index), {})
-        return next((hash_ for hash_, it in receipts.items() if _result(it) == wanted), None)
+        return next(
+            (hash_ for hash_, receipt in receipts.items() if _result(receipt) == wanted), None
+        )
 
     def at_end(self, end: RunEnd) -> None:
-        """Report the confirmed results that only another branch than the run's chain has."""
+        """Report the results that clients confirmed on a branch of a fork that has been
+        abandoned."""
         clients = {party: node for node, party in self.context.clients.items()}
         for block in filter(None, self.branch.rivals.values()):
             for index, receipt in enumerate(block.receipts):
@@ -213,8 +223,8 @@ class ClientHistory(BlockProperty):
     def _deceptions(self) -> Iterator[tuple[NodeId, str]]:
         """Yield (entry node, party) for each result that is not the chain's."""
         for via, party, number, outcome in self._untrusted:
-            found = outcome and _result(self._in_chain((outcome.height, outcome.index)))
-            if outcome is None or found != (party, number, outcome.code, outcome.detail):
+            in_chain = outcome and _result(self._in_chain((outcome.height, outcome.index)))
+            if outcome is None or in_chain != (party, number, outcome.code, outcome.detail):
                 yield via, party
 
     def result(self) -> CheckResult:
@@ -244,13 +254,16 @@ class ClientHistory(BlockProperty):
             return Text("the confirmed result can't be read")
         place = (outcome.height, outcome.index)
         if self._block_with(record, outcome) is None:
-            found = self._in_chain(place)
-            if found is None:
+            receipt = self._in_chain(place)
+            if receipt is None:
                 return Text("confirmed at index {}, where the chain holds nothing of it", place[1])
-            if (found.client, found.number) != (self.context.clients[record.node], record.number):
+            if (receipt.client, receipt.number) != (
+                self.context.clients[record.node],
+                record.number,
+            ):
                 what = "confirmed at index {}, where the chain holds request {} of {}"
-                return Text(what, outcome.index, found.number, found.client)
-            return Text("confirmed as {}, but the chain says {}", _said(outcome), _said(found))
+                return Text(what, outcome.index, receipt.number, receipt.client)
+            return Text("confirmed as {}, but the chain says {}", _said(outcome), _said(receipt))
         if place <= (bound := self._lower_bound[key]):
             return Text("submitted after {} was confirmed, yet ordered before it", bound)
         return ""

@@ -1,4 +1,8 @@
-"""The bound of every pool, cache and index in a validator or client (PBFT rule 32).
+"""The size bound of every pool, cache and index in a validator or client (PBFT rule 32).
+
+The check ``bounded-memory`` calls ``excesses`` on running nodes, so this module reads their private
+attributes on purpose. A ``Bound`` has the containers by name, a phrase that completes "it must hold
+…", and a test that gets each container (``t`` in the lambdas, for table).
 
 A replica reports the bounds of its own containers; see ``consensus.common.self_checks.containers``.
 ``tests/unit/checks/test_containers.py`` walks the nodes' objects, and fails for a container that
@@ -35,7 +39,9 @@ def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
     """Describe each container of ``node`` that exceeds its size bound. Bounds that hold only after
     pruning are checked only if ``pruned`` is set."""
     for bound in bounds_of(node, limits):
-        for name, container in bound.containers.items() if pruned or not bound.when_pruned else ():
+        if bound.when_pruned and not pruned:
+            continue
+        for name, container in bound.containers.items():
             if not bound.holds(container):
                 yield f"its table {name} must hold {bound.text}"
 
@@ -80,6 +86,7 @@ def _of_pool(pool: Mempool, limits: Limits) -> Iterator[Bound]:
             for q in queues
         ),
     )
+    # A *fresh* request is one that has not been proposed yet.
     fresh = [q.waiting[n] for q in queues for n in q.fresh if n in q.waiting]
     yield _index("ready", pool._ready, sorted(c for c, q in pool._queues.items() if q.fresh))
     yield _index("digests", pool._digests, {r.digest for q in queues for r in q.waiting.values()})
@@ -100,6 +107,7 @@ def _of_pool(pool: Mempool, limits: Limits) -> Iterator[Bound]:
 
 
 def _index(name: str, index: object, expected: object) -> Bound:
+    """The bound that an index of the pool equals ``expected``, recomputed from the requests."""
     text = "exactly what the waiting requests imply"
     return Bound({f"pool.{name}": index}, text, lambda t: t == expected)
 
@@ -141,6 +149,7 @@ def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Ite
         "no executed request",
         lambda t: not any(ledger.is_executed(*request) for request in t),
     )
+    # A peer or observer can *lease* a checkpoint while it fetches it, which keeps older blocks.
     is_leased = store.leased or node._responder.proofs.leased
     spare = core.limits.backlog_kept + node.ledger.size if is_leased else 0
     yield Bound(
@@ -184,15 +193,18 @@ def _of_client(node: Client, limits: Limits) -> Iterator[Bound]:
         outstanding,
         "one reply per validator and request",
         lambda t: all(
-            len(it.views) == len(it.answers) <= node.committee.n and len(it.later) <= LATER_REPLIES
-            for it in t.values()
+            len(request.views) == len(request.answers) <= node.committee.n
+            and len(request.later) <= LATER_REPLIES
+            for request in t.values()
         ),
     )
     timer_us = node._retries.timer_due_us
     yield Bound(
         outstanding,
         "no request that is due before the retransmission timer",
-        lambda t: all(timer_us is not None and timer_us <= each.due_us for each in t.values()),
+        lambda t: all(
+            timer_us is not None and timer_us <= request.due_us for request in t.values()
+        ),
     )
     text = "the open requests"
     yield Bound({"log.open": node._log.open}, text, lambda t: t.keys() == node.open_numbers)

@@ -1,4 +1,8 @@
-"""Names the first difference between two executions of one batch."""
+"""Describes the first difference between two validators' executions of the same batch.
+
+The safety checks use this to say more than "the hashes differ": they name the first receipt and
+field that differ or, if all receipts are equal, a balance.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,7 @@ def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
             continue
         if keys := [key for key, _ in own.balances.items() ^ other.balances.items()]:
             key = min(keys)
-            ours, theirs = (show(it.balances.get(key, 0), key[1]) for it in (own, other))
+            ours, theirs = (show(ledger.balances.get(key, 0), key[1]) for ledger in (own, other))
             held = f"{ours} where {node} has {theirs}"
             more = f"; at height {own.height}, the {key[2]} balance of {key[0]} is {held}"
             return replace(finding, what=finding.what + more, text=finding.text + more)
@@ -54,18 +58,22 @@ def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
 
 def receipt_difference(one: Block | BlockOutcome, other: Block, show: Show) -> str:
     """The first receipt and field in which ``one`` differs from ``other``; empty if none does."""
-    for got, wanted in (
+    for got, expected in (
         *zip_longest(one.receipts, other.receipts),
         *zip_longest(one.system_receipts, other.system_receipts),
     ):
-        if got is None or wanted is None:
-            return f"{_name(got or wanted)} is {'extra' if got else 'missing'}"
-        for field in ("code", *Receipt.__struct_fields__) if got != wanted else ():
-            ours, theirs = getattr(got, field), getattr(wanted, field)
+        if got is None or expected is None:
+            return f"{_name(got or expected)} is {'extra' if got else 'missing'}"
+        if got == expected:
+            continue
+        for field in ("code", *Receipt.__struct_fields__):  # a different code is reported first
+            ours, theirs = getattr(got, field), getattr(expected, field)
             if ours != theirs:
                 if isinstance(ours, tuple):
-                    ours, theirs = next(it for it in zip_longest(ours, theirs) if it[0] != it[1])
-                ours, theirs = (_shown(field, it, show) for it in (ours, theirs))
+                    ours, theirs = next(
+                        pair for pair in zip_longest(ours, theirs) if pair[0] != pair[1]
+                    )
+                ours, theirs = (_shown(field, value, show) for value in (ours, theirs))
                 return f"{_name(got)} has {field} {ours} instead of {theirs}"
     return ""
 
@@ -86,7 +94,8 @@ def _shown(field: str, value: Any, show: Show) -> str:
 
 
 def apart_from(diverged: Collection[NodeId]) -> str:
-    """The exception to a claim of equality, if the fault ``diverge`` has spoilt any ledger."""
+    """A clause that exempts the validators which the fault ``diverge`` has made miscalculate; empty
+    if there are none."""
     if not diverged:
         return ""
     return f", apart from the diverged blocks of {names(sorted(diverged))}"

@@ -9,6 +9,10 @@ More than f Byzantine validators can confirm a request by themselves. Such a req
 durable if they have executed it, and they or an honest validator have its block at the end.
 """
 
+# A request is *acknowledged* once its client has accepted a result. An *entry node* is a node
+# through which a client sends, and whose single reply it trusts. Rule numbers refer to
+# consensus/pbft/README.md.
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -41,10 +45,12 @@ class Durability(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._acknowledged: dict[Sequence, dict[int, _Acknowledged]] = {}
+        """Height -> index in the block -> the request that a client confirmed there."""
         self._receipts: dict[Sequence, dict[Digest, tuple[Receipt, ...]]] = {}
         """Height -> the receipts of each block that any validator has executed there."""
         self._count = 0
         self._miscalculated: set[Outcome] = set()
+        """The wrong results of validators that the fault ``diverge`` has hit."""
         self._top: Sequence = 0
         self._epochs = Epochs(context.committee)
         self._weak = context.committee.weak_quorum
@@ -56,7 +62,7 @@ class Durability(Check):
         self._entry_nodes: dict[Sequence, set[NodeId]] = {}
         """Height -> the honest entry nodes that have acknowledged a request on their own."""
         self._rotted: set[NodeId] = set()
-        """Honest validators whose blocks were damaged at rest."""
+        """Honest validators whose stored blocks a fault has damaged."""
         self._executed: defaultdict[str, Numbers] = defaultdict(Numbers)
         """Each party's requests that any validator has executed."""
         self._unvouched = 0
@@ -75,7 +81,7 @@ class Durability(Check):
             if record.block is not None:
                 blocks = self._receipts.setdefault(record.sequence, {})
                 blocks[record.header_hash] = record.block.receipts
-            # Until a validator turns, all others repeat the first execution of a height.
+            # While all validators are honest, later executions of a height only repeat the first.
             if record.block is not None and (record.sequence > self._top or self._byzantine):
                 self._top = max(self._top, record.sequence)
                 for receipt in record.block.receipts:
@@ -123,7 +129,8 @@ class Durability(Check):
             )
 
     def _is_false(self, outcome: Outcome, answer: _Acknowledged) -> bool:
-        """Whether no validator has given this receipt. A forgotten height doesn't show that."""
+        """Whether no validator has produced this receipt. False if the height has been dropped from
+        memory, as that can't be known then."""
         blocks = self._receipts.get(outcome.height)
         if blocks is None:
             return outcome.height > self._top
@@ -135,13 +142,15 @@ class Durability(Check):
             if _holds(receipts, index, answer):
                 continue
             what = "executed a block without the acknowledged request {1} of {0}"
-            if any((it.client, it.number) == answer[:2] for it in receipts):
+            if any((receipt.client, receipt.number) == answer[:2] for receipt in receipts):
                 what = "gave request {1} of {0} another position or result than was acknowledged"
             self.fail_at(record, Text(what, *answer), "replaced")
 
     def forget(self, last: Sequence) -> None:
         """Drop heights up to ``last``, but keep the latest acknowledged one for the final check."""
-        self._receipts = {height: it for height, it in self._receipts.items() if height > last}
+        self._receipts = {
+            height: blocks for height, blocks in self._receipts.items() if height > last
+        }
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
             del self._acknowledged[height]
@@ -195,7 +204,9 @@ _TOO_FEW = Text(
 
 
 def _holds(receipts: tuple[Receipt, ...], index: int, answer: _Acknowledged) -> bool:
-    return any((it.client, it.number, it.code) == answer for it in receipts[index : index + 1])
+    """Whether the receipt at ``index`` exists, and matches the acknowledged ``answer``."""
+    at_index = receipts[index : index + 1]
+    return any((receipt.client, receipt.number, receipt.code) == answer for receipt in at_index)
 
 
 def _lost(holders: Collection[NodeId], keeping: Collection[NodeId]) -> Text:

@@ -1,7 +1,9 @@
-"""Notices messages of a variant's own types, which may carry votes that the checks can't see.
+"""Adds a caveat to a check's verdict if a protocol variant sends message types of its own.
 
-The checks know a vote or proposal by its type. They can't open an envelope, whose contents may be
-any bytes. So their findings stand, but say what they may have missed, and which declaration helps.
+A *variant* is a user's subclass of the PBFT or QBFT replica. It may wrap votes in an *envelope*, a
+new type of message, for example to batch them. The checks know a vote or proposal only by its type,
+and can't open an envelope. So their findings stand, but say what they may have missed, and which
+setting helps.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from consensus.effects import Broadcast, Send
 
 
 class Envelopes:
-    """Collects the types of a variant's own that honest validators have sent."""
+    """Collects the variant's own message types that honest validators have sent."""
 
     def __init__(self, context: CheckContext) -> None:
         self._context: Final = context
@@ -33,7 +35,7 @@ class Envelopes:
                     self._types[kind.TYPE.upper()] = None
 
     def qualify(self, result: CheckResult) -> CheckResult:
-        """Add the caveat to the failure and the advice of a check that follows messages."""
+        """Append the caveat to a check's failure and advice, if any envelope was sent."""
         if not self._types or self._context.protocol.opaque:
             return result
         caveat = (

@@ -17,6 +17,7 @@ from nodes.block import Block
 from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister, types_with
 
 KEYS_CHANGE: Final = types_with("sets key")
+"""The transaction types that give a party a new key."""
 
 
 class ExactlyOnce(ChainProperty):
@@ -29,6 +30,7 @@ class ExactlyOnce(ChainProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._effective: defaultdict[str, Numbers] = defaultdict(Numbers)
+        """Party -> the numbers of its requests that took effect under its present key."""
         self._repeats = 0
         genesis = context.genesis
         self._keys = {party.id: party.public_key for party in genesis.parties} if genesis else {}
@@ -40,7 +42,7 @@ class ExactlyOnce(ChainProperty):
             if not receipt.client:
                 continue  # the ledger's own housekeeping, not a request
             who = f"request {receipt.number} of {receipt.client}"
-            if receipt.code in ENVELOPE_CODES:
+            if receipt.code in ENVELOPE_CODES:  # refused before execution, without using its number
                 self._repeats += receipt.number in self._effective[receipt.client]
                 if receipt.postings or receipt.minted:
                     what = Text("{} failed with {} and still moved balances", who, receipt.code)

@@ -1,4 +1,9 @@
-"""Counts restarts against f where validators keep no votes on disk (QBFT rule 19)."""
+"""Finds the heights at which restarts took away QBFT's guarantee of safety (QBFT rule 19).
+
+QBFT can be configured to keep no votes on disk. A validator that restarts in the middle of a height
+may then contradict its earlier vote, so it counts as faulty there. ``ForgottenVotes.beyond_f``
+explains when such validators and the Byzantine ones together exceed f.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ class ForgottenVotes(Rules):
         self._open: Final[dict[NodeId, Sequence]] = {}
         """The height at which each validator has signed and not yet executed a block."""
         self._forgot: Final[dict[Sequence, set[NodeId]]] = {}
+        """Height -> the validators that restarted after voting there."""
 
     def listen(self, recorder: Recorder) -> None:
         protocol = self._context.protocol

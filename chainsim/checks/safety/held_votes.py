@@ -1,8 +1,10 @@
-"""The votes that a variant's replica has signed, but that its own ``handle`` holds back.
+"""Shows the safety checks the votes that a protocol variant has signed but not sent.
 
-The trace shows a vote when it leaves. But the replica counts its own vote at once, and can pass it
-on inside a certificate or a checkpoint's proof. So a vote that is held back has been cast all the
-same. Whether the delay does harm is a matter of liveness (``liveness.omissions``).
+A *variant* is a user's subclass of the PBFT or QBFT replica. Its ``handle`` method may hold back a
+vote that the inherited code has produced. The trace shows a vote only when it leaves. But the
+replica counts its own vote at once, and can pass it on inside a certificate or a checkpoint's
+proof, so the vote has been cast all the same. Whether the delay does harm is for
+``liveness/omissions.py``.
 """
 
 from __future__ import annotations
@@ -27,11 +29,12 @@ def subscribe_to_held_votes(
 
     def on_handled(record: VariantHandled) -> None:
         sent = _messages_in(record.effects)
+        # ``shipped`` is what the inherited ``handle`` did; ``effects`` is what the variant let out.
         for message in _messages_in(record.shipped):
             if message.sender == record.node and message.TYPE in types and message not in sent:
                 on_vote(_signed(record.at_us, message))
 
-    if not context.fails_harmless_omissions:
+    if not context.fails_harmless_omissions:  # set only to reproduce the verdicts of 0.17.0
         recorder.subscribe(VariantHandled, on_handled)
 
 

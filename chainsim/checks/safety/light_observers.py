@@ -7,6 +7,10 @@ add up. With at most f Byzantine validators, the observer blames no honest one, 
 its last block is too old to trust.
 """
 
+# A *light observer* neither votes nor executes blocks. In each *round*, it fetches proofs of a
+# checkpoint's headers, and of the balances and receipts of the accounts that it watches. *Postings*
+# are the balance changes in a receipt.
+
 from __future__ import annotations
 
 from collections import Counter
@@ -31,6 +35,7 @@ class _Round:
         self.receipts: Counter[tuple[str, Digest]] = Counter()
         self.balances: set[tuple[str, str]] = set()
         is_gapless = before and before.record.sequence == record.sequence - record.amounts[0]
+        # ``amounts[0]`` of a proof of blocks is the number of headers verified in the round.
         self.balances_before = before.balances if before and is_gapless else set()
 
 
@@ -51,18 +56,20 @@ class LightObservers(Check):
         self._rounds: dict[NodeId, _Round] = {}
         """The last round of each observer's running process."""
         self._validators = set(context.committee.ids)
+        """The members of all validator sets so far."""
         self._tolerated = context.committee.max_byzantine
-        """The members of all committees so far, and the lowest fault tolerance f of any."""
+        """The lowest fault tolerance f of any validator set so far."""
         self._epochs = Epochs(context.committee)
         self._diverged: set[NodeId] = set()
         """The validators that have held a wrong state, and so may have sent wrong proofs."""
         self._headers: dict[Sequence, Digest] = {}
         self._receipts: dict[Digest, Receipt] = {}
         self._moves: dict[BalanceKey, list[tuple[Sequence, int]]] = {}
+        """Balance -> the (height, change) of each posting to it."""
         self._compared: dict[str, set[tuple[object, ...]]] = {
             what: set() for what in ("blocks", "receipt", "balance")
         }
-        """Distinct (observer, subject) pairs by kind of proof, as in ``history.observers``."""
+        """For each kind of proof, the distinct (observer, subject) pairs that were checked."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
@@ -119,9 +126,11 @@ class LightObservers(Check):
                     return f"reported receipt {short(receipt.digest)} of {name} {count} times"
                 if not count and name in _concerned(receipt):
                     missing.append(receipt)
+        # A Byzantine validator can hide receipts unnoticed, unless they change a balance that the
+        # observer has proven both before and after the round.
         provable = round_.balances & round_.balances_before
         moved: Counter[tuple[str, str]] = Counter()
-        for posting in (it for receipt in missing for it in receipt.postings):
+        for posting in (posting for receipt in missing for posting in receipt.postings):
             if posting.account == name and (name, posting.asset) in provable:
                 moved[posting.asset, posting.partition] += posting.delta
         if missing and (

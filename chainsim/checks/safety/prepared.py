@@ -28,7 +28,9 @@ class OnePrepared(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._prepared: dict[tuple[View, Sequence], tuple[Digest, NodeId]] = {}
+        """(view, sequence) -> the first digest prepared there, and by whom."""
         self._forgotten = 0
+        """The number of entries that ``forget`` has dropped to save memory."""
 
     def on_record(self, record: Record) -> None:
         assert isinstance(record, Reached)

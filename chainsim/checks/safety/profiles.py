@@ -1,4 +1,8 @@
-"""Selects the rules that the safety checks apply to a protocol."""
+"""Selects the protocol-specific rules that the safety checks apply: PBFT's, QBFT's, or generic
+ones.
+
+A user's own protocol gets the generic ones, unless it declares that it follows PBFT or QBFT.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +21,13 @@ class Profile(NamedTuple):
     buffered: int
     """The limit on the messages of one sender that a validator keeps for later views."""
     quorums: type[Rules] = Rules
+    """Finds steps that were taken without a quorum. The base class ``Rules`` checks nothing."""
     recovery: type[RecoveryRules] = RecoveryRules
+    """Finds what a validator wrongly forgets or does after a restart."""
     proposals: type[Rules] = Rules
+    """Judges the proposals."""
     vets_requests: bool = False
-    """Whether it follows PBFT's rules 3, 8 and 32 on admitting requests and dating blocks."""
+    """Whether the protocol follows PBFT's rules 3, 8 and 32 on valid requests and block times."""
 
 
 def profile_of(context: CheckContext) -> Profile:
@@ -29,7 +36,8 @@ def profile_of(context: CheckContext) -> Profile:
     if protocol.qbft_rules:
         buffered = parameters.limits.early_per_sender
         return Profile(buffered, CommitQuorums, DurableRounds, RoundProposals, vets_requests=True)
+    # By default: a proposal, a PREPARE and a COMMIT for each slot of two windows.
     buffered = protocol.buffered or 6 * parameters.window
-    if protocol.specified:
+    if protocol.specified:  # it follows PBFT's rules
         return Profile(buffered, Quorums, DurableState, vets_requests=True)
     return Profile(buffered)

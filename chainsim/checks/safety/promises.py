@@ -1,7 +1,9 @@
-"""Compares a replica's state after a boot with the votes and views that it had made durable.
+"""Compares a replica's state after a restart with its *promises*: what it had made durable before.
 
-Later writes may have survived too, and a boot may take further steps. So each promise must be
-either restored or superseded. A boot that forgets a durable vote is a ``broken-promise``.
+Promises are its votes, its view, its checkpoints, and its *locks* (the blocks that it has
+prepared). Later writes may have survived too, and a restart may take further steps. So each promise
+must be either restored or superseded. ``recovery_rules.py`` reports any other as a
+``broken-promise``.
 """
 
 from __future__ import annotations
@@ -39,9 +41,11 @@ def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[W
 
 
 def _broken_agreement(before: Promises, after: Promises) -> Iterator[Words]:
+    """Describe the lost locks, views and votes. Heights up to ``after.settled`` need none."""
     for sequence, lock in before.locks.items():
-        kept = after.locks.get(sequence, (-1, None))
-        if sequence > after.settled and kept[0] <= lock[0] and kept != lock:
+        # A lock is (view, digest). Only a lock of a later view may replace it.
+        restored = after.locks.get(sequence, (-1, None))
+        if sequence > after.settled and restored[0] <= lock[0] and restored != lock:
             yield Text("the block that it had prepared at height {} in view {}", sequence, lock[0])
     height, view, _ = before.turn
     if after.turn > before.turn or 0 < height <= after.settled:

@@ -1,4 +1,9 @@
-"""Steps that need a quorum are taken only after a quorum can have voted (rules 4 and 10)."""
+"""Finds honest validators that take a step before a quorum can have voted for it.
+
+The steps are taking a checkpoint as stable (PBFT rule 10) and, under QBFT, sending a COMMIT (rule
+4). The votes are counted from the whole run's trace, not from what the validator received.
+``profiles.py`` selects the class for the run's protocol.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +29,10 @@ class Quorums(Rules):
     def __init__(self, check: Check) -> None:
         super().__init__(check)
         self._voters: dict[tuple[Sequence, str, View, Digest], set[NodeId]] = {}
+        """(sequence, type of vote, view, digest) -> the validators that signed it."""
         self._crashed: Final[set[NodeId]] = set()
         self._forgotten: Sequence = 0
+        """Votes up to this sequence have been dropped to save memory, and are not judged."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -65,6 +72,8 @@ class Quorums(Rules):
     def _judge(
         self, record: Signed | Reached, step: str, vote: str, view: View, assumed: set[NodeId]
     ) -> None:
+        """Report ``step`` unless a quorum can have cast ``vote``. The validator itself, Byzantine
+        ones and those in ``assumed`` count even without a vote in the trace."""
         honest = self._context.honest
         if record.node not in honest or record.sequence <= self._forgotten:
             return

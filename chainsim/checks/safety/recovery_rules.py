@@ -1,7 +1,11 @@
-"""Rules for a validator that restarts, with its vote log (QBFT rules 12, 13) or without (rule 25).
+"""Checks what a validator remembers and does after a restart.
 
-Forgotten votes rarely fork the chain, so these rules judge the state after each boot, and the first
-message that shows a loss.
+A validator writes what it signs to its *vote log* on disk. With the log intact, it must keep its
+votes and its progress (PBFT rule 23, QBFT rules 12 and 13). If the log is lost (*amnesia*), it may
+vote again only under a new key (PBFT rule 25). ``profiles.py`` selects the class for a protocol.
+
+Forgotten votes rarely fork the chain. So these rules judge the state after each boot, and the first
+message that shows a loss, such as a STATUS heartbeat with an earlier view.
 """
 
 from __future__ import annotations
@@ -45,6 +49,7 @@ class RecoveryRules(Rules):
         self._damaged: Final[set[NodeId]] = set()
         """Validators that may have lost durable blocks."""
         self._voted_in: Final[dict[NodeId, set[int]]] = defaultdict(set)
+        """The epochs in which each validator has voted."""
         self._lost: Final[dict[NodeId, set[bytes | None]]] = {}
         """The public keys that each validator had used when it lost its vote log."""
 
@@ -56,6 +61,7 @@ class RecoveryRules(Rules):
     def signed(self, record: Signed) -> None:
         """Check the first signing of a vote by a validator against the rules for restarts."""
         node = record.node
+        # A lost disk takes a validator out of ``honest``, although it runs no Byzantine behaviour.
         is_amnesiac = node not in self._context.honest and node not in self._byzantine
         if is_amnesiac and self._key(node, record.epoch) in self._lost.get(node, ()):
             what = Text("signed {} with a key whose vote log was damaged or ", one(record.type))
@@ -94,7 +100,8 @@ class DurableState(RecoveryRules):
         self._halted: Final[set[NodeId]] = set()
         """Validators that have durably stopped voting."""
         self._diverged: Final[set[NodeId]] = set()
-        """Those of them that found their state wrong, and so go back to a quorum's (rule 11)."""
+        """The halted validators that found their own state wrong, and so go back to the state of a
+        quorum (PBFT rule 11)."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -133,7 +140,7 @@ class DurableState(RecoveryRules):
                 self._check.fail(record.at_us, node, status.executed, text, "lost-progress")
 
     def _on_halt(self, record: Reached) -> None:
-        if cause_of(record.cause) is not Cause.AMNESIA:  # that one has no log to be written to
+        if cause_of(record.cause) is not Cause.AMNESIA:  # without a log, the halt can't be stored
             self._halted.add(record.node)
         if cause_of(record.cause) is Cause.DIVERGED:
             self._diverged.add(record.node)
@@ -143,7 +150,8 @@ class DurableState(RecoveryRules):
         validator set is about to change."""
         if record.node not in self._context.honest or record.halted:
             return
-        # Otherwise the replica knows a newer checkpoint than its ledger, or awaits an epoch's last.
+        # The replica and its ledger can't be compared if the replica knows a newer checkpoint, or
+        # awaits the last checkpoint of an epoch.
         is_comparable = record.executed >= record.stable and record.epoch == record.ledger_epoch
         if record.node in self._halted and record.node not in self._damaged:
             what = Text("forgot in a restart that it had stopped voting permanently (PBFT rule 11)")
@@ -177,7 +185,8 @@ class DurableRounds(DurableState):
         remember its votes for it: it signs nothing there again (QBFT rule 13)."""
         self._accepted: Final[dict[NodeId, tuple[Sequence, View, Digest]]] = {}
         self._held: Final[set[tuple[NodeId, str, _Round]]] = set()
-        """The messages that a variant signed in order but held back. They may leave late."""
+        """The messages that a subclassed replica signed in order but held back; they may leave
+        late."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -204,6 +213,7 @@ class DurableRounds(DurableState):
             self._held.add((record.node, record.type, now))
 
     def _in_order(self, record: Signed) -> None:
+        """Track a validator's highest round, and report a message signed for an earlier one."""
         now = (record.epoch, record.sequence, record.view)
         latest, types = self._latest.get(record.node, (now, set()))
         if now >= latest:
