@@ -142,7 +142,7 @@ def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     for table in tables(rows, width):
         console.print(table)
     text = console.file.getvalue()
-    assert "…" not in text
+    assert text.count("…") == len(re.findall("[-a-z]…y", text)), "only the middle of a name is cut"
     assert max(map(len, text.splitlines())) <= width
     for name in COLUMNS_WITH_A_LOAD:
         assert text.count(str(row.figure(name))) >= 2

@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.faults.fault_changes import mutated, within_budget
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.generate.strategies import guided
@@ -147,7 +148,9 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
         different += changed.faults != scenario.faults
         leaving += any(isinstance(fault, RemoveValidator) for fault in changed.faults)
         for fault in changed.faults:
-            if fault.kind not in (BYZANTINE, "late-start"):
+            if fault.kind == "crash" and fault.when and not (fault.length_us() or fault.until):
+                assert Usage(changed).keeps_progress, f"seed {seed}: {fault} leaves no quorum"
+            elif fault.kind not in (BYZANTINE, "late-start"):
                 assert fault.length_us() is not None or fault.until is not None or _ends(fault)
     assert different > 24
     assert leaving

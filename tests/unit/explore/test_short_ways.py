@@ -44,9 +44,15 @@ def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> Non
 
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
-    found = [compared(strategy, seed) for seed in range(sized(4, 8))]
-    assert [seed for seed, (same, _) in enumerate(found) if not same] == []
-    assert sum(ahead for _, ahead in found) > 0, "some faults are always waited for"
+    """Many faults disable the lookahead, so the seeds go on until one has used it."""
+    has_looked_ahead = False
+    for seed in range(40):
+        same, ahead = compared(strategy, seed)
+        assert same, f"seed {seed}"
+        has_looked_ahead |= ahead
+        if has_looked_ahead and seed + 1 >= sized(4, 8):
+            break
+    assert has_looked_ahead, "some faults are always waited for"
 
 
 @pytest.mark.parametrize(
