@@ -72,7 +72,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     ``late``, ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``,
     ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``,
     ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,
-    ``stuck``."""
+    ``untested-faults``, ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()
