@@ -66,7 +66,7 @@ class BogusViewChange(Rewriter):
     def _unasked(self, message: ViewChange) -> ViewChange:
         """Sign a spurious VIEW-CHANGE, either valid or falsified."""
         if message.view not in self._forged and self.attacker.draws.chance(500_000):
-            self._forged[message.view] = self.attacker.sign(message)
+            remember(self._forged, message.view, self.attacker.sign(message), MAX_REMEMBERED)
         return self._forgery_for(message)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:

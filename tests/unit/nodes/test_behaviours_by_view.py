@@ -24,6 +24,7 @@ from consensus.messages import (
 )
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options, Twins
+from nodes.byzantine.behaviours import bogus_view_change
 from nodes.byzantine.behaviours.bogus_new_view import MAX_REMEMBERED, BogusNewView
 from nodes.byzantine.behaviours.mutate_round import DROPPED, MUTABLE, MutateRound
 from scenarios.support.rng import Stream
@@ -177,3 +178,10 @@ def test_bogus_new_view_in_some_views_fills_the_quorum_with_the_view_change_that
         filled.append(forged.view_changes == (("v0", sent.digest_bytes),) * 3)
     assert set(filled) == {False, True}
     assert len(behaviour._kinds) == MAX_REMEMBERED
+
+
+def test_bogus_view_change_remembers_a_limited_number_of_its_unasked_calls() -> None:
+    behaviour = bogus_view_change.BogusViewChange(attacker())
+    for view in range(4 * bogus_view_change.MAX_REMEMBERED):
+        behaviour._unasked(ViewChange(b"chain", 0, "v0", view, 0, (), ()))
+        assert len(behaviour._forged) <= bogus_view_change.MAX_REMEMBERED
