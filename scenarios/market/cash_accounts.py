@@ -19,19 +19,20 @@ USUAL_NAMES: Final = ("bonds", "cash")
 
 def usual_cash_accounts(accounts: Sequence[AccountSpec]) -> dict[str, str]:
     """Map each ``NAME/bonds`` to ``NAME/cash``, where they have the same owner and custodian."""
-    by_id = {it.id: it for it in accounts}
-    return dict(it for it in _named(by_id, *USUAL_NAMES) if _belong_together(by_id, *it))
+    by_id = {account.id: account for account in accounts}
+    return dict(pair for pair in _named(by_id, *USUAL_NAMES) if _belong_together(by_id, *pair))
 
 
 def paying_accounts(
     accounts: Sequence[AccountSpec], workloads: Sequence[Workload]
 ) -> dict[str, list[str]]:
     """Map securities accounts to the accounts that pay for their purchases in the workloads."""
-    by_id, found = {it.id: it for it in accounts}, dict[str, list[str]]()
-    for holding, cash in dict.fromkeys(it for load in workloads for it in _pairs(by_id, load)):
+    by_id = {account.id: account for account in accounts}
+    payers: dict[str, list[str]] = {}
+    for holding, cash in dict.fromkeys(pair for load in workloads for pair in _pairs(by_id, load)):
         if _belong_together(by_id, holding, cash):
-            found.setdefault(holding, []).append(cash)
-    return found
+            payers.setdefault(holding, []).append(cash)
+    return payers
 
 
 def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[tuple[str, str]]:
@@ -49,6 +50,7 @@ def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[
 def _named(
     accounts: Mapping[str, AccountSpec], securities: str, cash: str
 ) -> Iterator[tuple[str, str]]:
+    """Pair each account ``NAME/<securities>`` with the id ``NAME/<cash>``."""
     for id_, account in accounts.items():
         if account.owner and id_ == account_id(account.owner, securities):
             yield id_, account_id(account.owner, cash)  # A long id is shortened in its own way.

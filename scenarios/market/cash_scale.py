@@ -1,7 +1,8 @@
-"""Applies ``genesis.cash_scale``.
+"""Applies ``genesis.cash_scale``, a factor on the opening cash balances that tests how much
+liquidity a market needs.
 
 Only the ledger's genesis is scaled. The scenario keeps the stated balances beside the factor, so a
-resolved or replayed scenario is never scaled twice.
+saved or replayed scenario is never scaled twice.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ def with_scaled_cash(genesis: Genesis, scale_ppm: int | None) -> Genesis:
     exempt = {party.id for party in genesis.parties if party.role in ("mof", "sbp")}
     balances = []
     for balance in genesis.balances:
-        # A frozen amount is no liquidity, and the order that releases it names the stated sum.
+        # Frozen cash can't be spent, and the order that unfreezes it names the unscaled sum.
         is_free_cash = balance.asset in genesis.currencies and not balance.frozen_by
         if not is_free_cash or owners.get(balance.account) in exempt:
             balances.append(balance)

@@ -1,4 +1,7 @@
-"""The first committee of a scenario, for code that needs neither its keys nor its market."""
+"""The initial validator set (committee) of a scenario, and which of its members may lead.
+
+It serves code that needs only quorums and leaders, and so avoids building keys and the genesis.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from scenarios.syntax.conversion import entries
 
 
 def keyless_committee(scenario: Scenario) -> Committee:
-    """The committee of the scenario's genesis, with empty keys. It tells quorums and leaders."""
+    """The committee of the scenario's genesis, with empty public keys."""
     members = (Member(validator.id, b"") for validator in seats(scenario))
     return Committee(0, members, configured_bound(scenario), listed_leaders(scenario))
 
@@ -27,8 +30,8 @@ def listed_leaders(scenario: Scenario) -> tuple[NodeId, ...]:
 def leaders_picked(scenario: Scenario, entry: str) -> list[NodeId]:
     """The ids that one entry of ``consensus.leaders`` stands for.
 
-    A selector picks only among the first validators. The list is part of the genesis, which must
-    not change when a later ``admit`` is typed into a running network.
+    A selector, such as ``role:bank``, picks only among the initial validators. The list is part of
+    the genesis, which must not change when a user adds a validator to a running network.
     """
     if ":" not in entry:
         return [entry]

@@ -1,4 +1,4 @@
-"""The exchange rates at which the figures of a run add up its currencies."""
+"""The exchange rates with which a run's results add up amounts in different currencies."""
 
 from __future__ import annotations
 
@@ -16,9 +16,10 @@ PAR_E4: Final = 10_000
 
 
 def stated_rates(workloads: Iterable[Workload], genesis: Genesis) -> dict[str, int]:
-    """The units for a US dollar, in 10^-4, of each currency that converts to the home currency.
+    """Currency -> its units per US dollar, in ten-thousandths. Empty if the home currency has no
+    rate.
 
-    They are the first rates of the ``days`` workload or, for other currencies, the last in genesis.
+    A rate is the first one of the ``days`` workload or, failing that, the latest in the genesis.
     """
     fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
     rates = {fixing.currency or genesis.currency: fixing.rate_e4 for fixing in fixings}

@@ -1,7 +1,9 @@
 """Merges the ``[genesis]`` section over the genesis that it includes, and expands its crowds.
 
-The section overrides the included genesis field by field: parties, accounts and series by id, FX
-fixes by date, and policies by name. The scenario may still have errors.
+A scenario can start from a market that ships with chainsim (``genesis.include``). Its own section
+overrides that one field by field: parties, accounts and series by id, exchange rates by date, and
+policies by name. A *crowd* is a batch of identical accounts. The scenario may still have errors, so
+values that failed to convert are skipped.
 """
 
 from __future__ import annotations
@@ -42,7 +44,7 @@ KEYS: Final = {
 """The field that identifies the entries of each genesis array when merging."""
 
 _LATEST_MERGE: Final[list[tuple[GenesisSpec, GenesisSpec]]] = []
-"""The latest genesis section with its merged form, for which one validation asks many times."""
+"""A cache of one entry: the latest section and its merged form, which validation often needs."""
 
 S = TypeVar("S", bound=msgspec.Struct)
 
@@ -132,12 +134,12 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
         written = AccountSpec(id=row.account, owner=owner, custodian=row.custodian)
         accounts[row.account] = _over(accounts.get(row.account, written), written)
         held[row.account] = held.get(row.account, ()) + (() if row.frozen_by else (row.amount,))
-    found = tuple(
+    completed = tuple(
         replace(account, balance=held.get(id_, account.balance))
         for id_, account in accounts.items()
     )
     frozen = tuple(row for row in balances if whole(row) and row.frozen_by)
-    return replace(spec, accounts=found, balances=frozen)
+    return replace(spec, accounts=completed, balances=frozen)
 
 
 def _member_named(account: str, spec: GenesisSpec) -> AccountSpec | None:

@@ -1,4 +1,7 @@
-"""The groups that a node belongs to: its role, its city and its owner."""
+"""The groups that a node belongs to: its role, its city and its owner.
+
+A scenario names a group by a *selector*, such as ``city:dubai``, to aim a fault at all its nodes.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,8 @@ ALL_VALIDATORS: Final = "all:validators"
 
 
 def owner_of(validator: Validator) -> str:
-    """A validator without an ``owner`` is its own, and so also owns those that name its id."""
+    """A validator's ``owner``, or else its own id, which other validators may name as their
+    owner."""
     return validator.owner or validator.id
 
 

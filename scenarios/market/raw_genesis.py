@@ -1,4 +1,8 @@
-"""Reads the genesis of a document that is not validated yet, together with the included one."""
+"""Reads a scenario's genesis straight from its parsed TOML (the *document*), before validation.
+
+The loader needs currencies, series and holidays early, in order to understand amounts, dates and
+data files. Values that the document leaves out come from the shipped genesis that it includes.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ class RawGenesis:
         self._own: Final = table_at(document, "genesis")
         self._below: Final = _included(str(self._own.get("include", GenesisSpec().include)))
         codes = self._own.get("currencies", self._below.get("currencies"))
-        self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else [PKR]
+        self.currencies: Final = [str(code) for code in codes] if isinstance(codes, list) else [PKR]
         self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
         self.has_country: Final = "country" in self._own
         """Whether the scenario gives a country to the parties that state none."""
@@ -61,10 +65,10 @@ class RawGenesis:
 
     def merged(self, field: str) -> dict[str, Raw]:
         """The tables of an array such as ``parties``, by id."""
-        found: dict[str, Raw] = {}
+        by_id: dict[str, Raw] = {}
         for item in (*named_tables(self._below, field), *named_tables(self._own, field)):
-            found[item["id"]] = found.get(item["id"], {}) | item
-        return found
+            by_id[item["id"]] = by_id.get(item["id"], {}) | item
+        return by_id
 
     def currency_of(self, series: Raw, default: str = "") -> str:
         """The stated currency of a series, or else that of its denomination."""
@@ -74,18 +78,20 @@ class RawGenesis:
 
     def series_units(self) -> dict[str, str]:
         """The currency, or commodity's unit, of each series of the genesis or a script."""
-        steps = (it for load in tables(self._document, "workload") for it in tables(load, "steps"))
-        bodies = (it.get("body") for it in steps if it.get("tx") == "SERIES_DEFINE")
-        series = [(it, PKR) for it in bodies if isinstance(it, dict)]
-        series += [(it, self.home) for it in self.merged("series").values()]
+        steps = (
+            step for load in tables(self._document, "workload") for step in tables(load, "steps")
+        )
+        bodies = (step.get("body") for step in steps if step.get("tx") == "SERIES_DEFINE")
+        series = [(body, PKR) for body in bodies if isinstance(body, dict)]
+        series += [(table, self.home) for table in self.merged("series").values()]
         return {
-            str(it.get("id")): raw_commodity_unit(it) or self.currency_of(it, default)
-            for it, default in series
+            str(table.get("id")): raw_commodity_unit(table) or self.currency_of(table, default)
+            for table, default in series
         }
 
     def precious_series(self) -> set[str]:
         """The series of the genesis that are a precious metal, in whatever unit."""
-        metals = {id_: str(it.get("metal")) for id_, it in self.merged("series").items()}
+        metals = {id_: str(table.get("metal")) for id_, table in self.merged("series").items()}
         return {id_ for id_, metal in metals.items() if commodity_unit(metal, None) == OUNCES}
 
     def series_places(self) -> dict[str, int]:

@@ -3,6 +3,9 @@
 A shipped matrix is a CSV in ``scenarios/data``, ``latency-NAME.csv``, with the columns ``from``,
 ``to`` and ``round_trip_ms``. The figures of ``pakistan-gulf`` are estimates. A scenario may bring
 its own (``schema.MatrixLatency``).
+
+A *client* is the node through which a party sends its transactions, and a *crowd* a batch of
+identical investors.
 """
 
 from __future__ import annotations
@@ -56,6 +59,7 @@ def city_matrix(name: str) -> CityMatrix:
     if name not in matrix_names():
         raise KeyError(name)
     rows = csv.DictReader(data_text(f"latency-{name}.csv").splitlines())
+    # Half of a round trip, from milliseconds to microseconds.
     times = {(row["from"], row["to"]): int(row["round_trip_ms"]) * 500 for row in rows}
     matrix, missing = _filled(times)
     assert not missing, f"{name} lacks {missing}"
@@ -65,16 +69,16 @@ def city_matrix(name: str) -> CityMatrix:
 def _filled(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tuple[str, str]]]:
     """Complete a latency matrix by symmetry; also return the city pairs without any latency."""
     cities = tuple(dict.fromkeys(city for pair in times_us for city in pair))
-    found = {(city, city): times_us.get((city, city)) or INSIDE_CITY_US for city in cities}
+    one_ways_us = {(city, city): times_us.get((city, city)) or INSIDE_CITY_US for city in cities}
     missing = []
     for one, other in combinations(cities, 2):
         there, back = times_us.get((one, other)), times_us.get((other, one))
         if there is None and back is None:
             missing.append((one, other))
             continue
-        found[one, other] = there if there is not None else back or 0
-        found[other, one] = back if back is not None else there or 0
-    return CityMatrix(cities, found), missing
+        one_ways_us[one, other] = there if there is not None else back or 0
+        one_ways_us[other, one] = back if back is not None else there or 0
+    return CityMatrix(cities, one_ways_us), missing
 
 
 @cache
@@ -91,7 +95,8 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
 
 
 def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
-    """The end of an error: a matrix for ``cities`` as TOML. More than six belong in a file."""
+    """The end of an error message that asks for a matrix: a TOML template for ``cities``, or for
+    more than six of them, the advice to use a CSV file."""
     if len(cities) > 6:
         return ', as a CSV file with the header "from,to,round_trip_ms"'
     lines = [":", "[network.latency]", 'kind = "matrix"', 'measured = "round-trip"', "pairs = ["]
@@ -111,7 +116,7 @@ def stated_cities(scenario: Scenario) -> list[str]:
     cities += (party.city for party in own.parties)
     cities += (crowd.city for crowd in own.crowds)
     stated = list(dict.fromkeys(filter(None, cities)))
-    # Before schema 4, a resolved scenario writes the default city as if it were stated.
+    # Before schema 4 of the file format, a saved scenario states the default city like any other.
     may_be_default = not (scenario.meanings.stated_cities or scenario.cities)
     return [] if may_be_default and stated == [DEFAULT_NODE_CITY] else stated
 
@@ -143,29 +148,29 @@ def party_cities(scenario: Scenario) -> dict[str, str | None]:
 def investor_cities(scenario: Scenario) -> dict[str, str]:
     """Party id -> city for the investors of crowds, which get a client only if they send."""
     custodians, known = client_cities(scenario), _known_cities(scenario)
-    found: dict[str, str] = {}
+    cities: dict[str, str] = {}
     for crowd in merged(scenario).crowds:
         city = crowd.city or custodians.get(crowd.custodian or "") or default_city(scenario)
         city = known.get(city_key(city), default_city(scenario)) if known else city
-        found.update(dict.fromkeys(investors(crowd), city))
-    return found
+        cities.update(dict.fromkeys(investors(crowd), city))
+    return cities
 
 
 def client_cities(scenario: Scenario) -> dict[str, str]:
     """Party id -> the city where its client runs."""
     cities = {node.id: node.city for node in ledger_nodes(scenario)}
     elsewhere = default_city(scenario)
-    found = {
+    by_party = {
         party.id: party.city or cities.get(party.id) or elsewhere
         for party in merged(scenario).parties
     }
     if scenario.meanings.stated_cities:
         placed = party_cities(scenario)
-        found = {party: placed.get(party) or city for party, city in (cities | found).items()}
+        by_party = {party: placed.get(party) or city for party, city in (cities | by_party).items()}
     known = _known_cities(scenario)
     if not known:
-        return found
-    return {id_: known.get(city_key(city), elsewhere) for id_, city in found.items()}
+        return by_party
+    return {id_: known.get(city_key(city), elsewhere) for id_, city in by_party.items()}
 
 
 def default_city(scenario: Scenario) -> str:

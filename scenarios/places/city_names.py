@@ -1,4 +1,7 @@
-"""Gives each city one spelling throughout a scenario that is not validated yet."""
+"""Gives each city one spelling throughout a scenario's parsed TOML, before it is validated.
+
+Names with the same ``city_key``, such as "Dubai" and "dubai", mean one city.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +28,9 @@ def spellings(document: Raw) -> dict[str, str]:
 
 
 def unify_cities(document: Raw) -> list[str]:
-    """Respell the cities in place, and return the spellings for selectors. Before schema 4, those
-    of nodes and parties stay as written."""
+    """Respell the cities in place, and return the spellings that selectors such as ``city:dubai``
+    must use. Before schema 4 of the file format, the cities of nodes and parties stay as
+    written."""
     if not Meanings.of(document).stated_cities:
         return spell_cities(document)
     # Defaults and shipped files can't be respelled, so their spelling wins.
@@ -38,11 +42,11 @@ def unify_cities(document: Raw) -> list[str]:
     spelled = spellings(document) | {city_key(city): city for city in fixed}
     for holder, key in _places(document):
         holder[key] = spelled[city_key(holder[key])]
-    times = table_at(document, "reliability", "cities")
-    for name in list(times):
+    by_city = table_at(document, "reliability", "cities")
+    for name in list(by_city):
         city = spelled.get(city_key(name), name)
-        if city not in times:
-            times[city] = times.pop(name)
+        if city not in by_city:
+            by_city[city] = by_city.pop(name)
     return list(spelled.values())
 
 

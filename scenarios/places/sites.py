@@ -1,4 +1,9 @@
-"""The entry nodes and standby sites of a scenario's nodes and parties."""
+"""The entry nodes and standby sites of a scenario's nodes and parties.
+
+An *entry node* (``via``) is a node through which a party sends its transactions, instead of sending
+them to all validators. A *standby site* is a second location at which a node or client restarts
+after a failure.
+"""
 
 from __future__ import annotations
 
@@ -34,15 +39,15 @@ def entry_nodes(scenario: Scenario) -> EntryNodes:
 
 
 def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
-    """The scenario with only those entry nodes that it still has, after a sweep has dropped some
-    nodes. A party that loses all of them talks to the validators itself, and a step that loses
-    its own takes its party's path."""
+    """The scenario without the entry nodes that no longer exist, after a search for failures has
+    removed some nodes. A party that loses all of them talks to the validators itself, and a step
+    that loses its own uses its party's."""
     nodes = {node.id for node in ledger_nodes(scenario)}
     clients, parties = scenario.clients, []
     if clients and isinstance(clients.via, tuple):
-        clients = replace(clients, via=tuple(it for it in clients.via if it in nodes))
+        clients = replace(clients, via=tuple(node for node in clients.via if node in nodes))
     for party in scenario.genesis.parties:
-        via = party.via and tuple(it for it in party.via if it in nodes)
+        via = party.via and tuple(node for node in party.via if node in nodes)
         parties.append(replace(party, via=via))
     genesis = replace(scenario.genesis, parties=(*parties,))
     workloads = tuple(_addressed_only_to(nodes, workload) for workload in scenario.workload)
@@ -52,22 +57,26 @@ def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
 def _addressed_only_to(nodes: Collection[str], workload: Any) -> Any:
     if not isinstance(workload, Script | Verbs):
         return workload
-    steps = (it if it.via in (None, *nodes) else replace(it, via=None) for it in workload.steps)
+    steps = (
+        step if step.via in (None, *nodes) else replace(step, via=None) for step in workload.steps
+    )
     return replace(workload, steps=tuple(steps))
 
 
 def party_standbys(scenario: Scenario) -> dict[str, Standby]:
     """Party id -> the standby site of its client: its own, or else that of its validator."""
-    standbys = {it.id: it.second_site for it in ledger_nodes(scenario) if it.second_site}
-    own = {it.id: it.standby for it in scenario.genesis.parties if it.standby is not None}
-    if not (standbys or own):
+    standbys = {node.id: node.second_site for node in ledger_nodes(scenario) if node.second_site}
+    of_parties = {
+        party.id: party.standby for party in scenario.genesis.parties if party.standby is not None
+    }
+    if not (standbys or of_parties):
         return {}
     # A party that already is in the city of its validator's standby has no other site there.
     cities = client_cities(scenario)
     for party, standby in list(standbys.items()):
         if cities.get(party) == standby.city:
             del standbys[party]
-    stated = {**standbys, **own}
+    stated = {**standbys, **of_parties}
     return {party: standby for party, standby in stated.items() if isinstance(standby, Standby)}
 
 
@@ -75,7 +84,7 @@ def nodes_with_standby(scenario: Scenario, nodes: Iterable[str]) -> tuple[str, .
     """The validators, observers and clients among ``nodes`` that have a standby site."""
     servers = {node.id: node.second_site for node in ledger_nodes(scenario)}
     parties = party_standbys(scenario)
-    return tuple(it for it in nodes if servers.get(it, parties.get(party_of(it))))
+    return tuple(node for node in nodes if servers.get(node, parties.get(party_of(node))))
 
 
 def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | PartySpec, Standby]]:
@@ -114,7 +123,8 @@ def addressed_steps(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
 
 def simulated_sites(scenario: Scenario) -> str:
-    """The refusal of real processes if the scenario has entry nodes or standby sites; else ""."""
+    """An error message if the scenario has entry nodes or standby sites, which real processes don't
+    support; else ""."""
     paths = [path for path, via in stated_routes(scenario) if via]
     paths += (path for path, _ in addressed_steps(scenario))
     paths += (path for path, _, _ in stated_standbys(scenario))

@@ -1,4 +1,7 @@
-"""Tells which steps of the plan a censoring fault aims at."""
+"""Tells which planned transactions (*steps*) a censoring fault aims at.
+
+The fault's *members* are Byzantine validators that keep some requests out of blocks.
+"""
 
 from __future__ import annotations
 
@@ -12,15 +15,17 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.workload.base import Submission
 
 ROUTINE: Final = types_with("routine")
+"""The transaction types that only keep the market running, and don't count as users' business."""
 
 
 def opposes(
     fault: ByzantineFault, members: Collection[NodeId], step: Submission, quorum: int
 ) -> bool:
-    """Whether the ``members`` of a censoring fault aim at a step, or defend themselves from it."""
+    """Whether a fault censors a step: because it is a target, or because it would remove one of the
+    fault's ``members`` from the validator set."""
     if fault.selects(step.party, step.type):
         return True
-    may_succeed = 1 + len(step.cosigners) >= quorum
+    may_succeed = 1 + len(step.cosigners) >= quorum  # The sender signs too.
     return fault.traits.DEFENDS_MEMBERS and may_succeed and removed_by(step.operation) in members
 
 
@@ -33,7 +38,7 @@ def stops_all(fault: ByzantineFault, plan: Iterable[Submission], parties: Iterab
     """Whether a fault halts the ledger for its users, as opposed to troubling one of them."""
     if picks_own_victim(fault) or fault.traits.CONFLICTS:
         return False
-    business = {(it.party, it.type) for it in plan if it.type not in ROUTINE}
+    business = {(step.party, step.type) for step in plan if step.type not in ROUTINE}
     if len({party for party, _ in business}) < 2:
         # With a single user, the ledger serves if any client could get a NOOP through.
         business.update((party, "NOOP") for party in parties)

@@ -1,4 +1,8 @@
-"""The parties that get a simulated client, and the limit on the nodes of a run."""
+"""The parties that get a simulated client, and the limit on the nodes of a run.
+
+A *client* is the node that signs and sends one party's transactions. A market can have many more
+parties than a run has room for nodes, so a large one gets clients only where they are needed.
+"""
 
 from __future__ import annotations
 
@@ -19,13 +23,13 @@ from scenarios.workload.evidence import EvidenceDesk
 MAX_NODES: Final = 4095
 """The limit on validators, observers and clients together: event ids have 12 bits for a node."""
 FEW_PARTIES: Final = 100
-"""With at most this many genesis parties, each gets a client, even if it sends nothing. A change of
-the workload then doesn't affect the random numbers of other clients. The idle investors of a crowd
-get none."""
+"""With at most this many parties in the genesis, each gets a client, even if it sends nothing. A
+change of the workload then doesn't affect the random numbers of other clients. Investors that are
+generated in bulk (a crowd) get one only if they send."""
 
 
 def sending_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:
-    """The parties that send planned transactions, new keys or evidence."""
+    """The parties that send planned transactions, key rotations, or evidence of misbehaviour."""
     parties = [secretary] if (secretary := council_secretary(scenario, plan)) else []
     parties += dict.fromkeys(submission.party for submission in plan)
     parties += (desk.from_ for desk in scenario.workload if isinstance(desk, EvidenceDesk))

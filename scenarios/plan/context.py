@@ -1,4 +1,8 @@
-"""Collects the facts about a scenario that the planning of a workload needs."""
+"""Builds the ``Context``: the facts about a scenario that a workload needs to plan its
+transactions.
+
+Validation uses it too, so the scenario may still have errors, and malformed parts are skipped.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
     """The context in which the workload at ``index`` is planned or validated."""
     attacks = entries("faults", scenario.faults, ClientFault)
     nodes = (name for _, fault in attacks if whole(fault) for name in fault.selectors())
-    workloads = tuple(each for _, each in entries("workload", scenario.workload, Workload))
+    workloads = tuple(workload for _, workload in entries("workload", scenario.workload, Workload))
     valid = msgspec.structs.replace(scenario, workload=workloads)
     return Context(
         genesis,
@@ -59,7 +63,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
 
 
 def cheap_context(scenario: Scenario, index: int = 0) -> Context:
-    """The ``context_of`` a scenario with ``cheap_keys``, for a caller that runs nothing."""
+    """A context with fast, simulated signing keys, for a caller that only inspects the plan."""
     keys = cheap_keys(scenario)
     return context_of(scenario, make_genesis(scenario, keys), keys, index)
 
@@ -72,12 +76,16 @@ def planned_names(scenario: Scenario, genesis: Genesis) -> Names:
 
 def _prices(scenario: Scenario) -> dict[str, Decimal]:
     listed = entries("genesis.series", scenario.genesis.series, SeriesSpec)
-    return {it.id: Decimal(it.price) for _, it in listed if isinstance(it.price, int | Decimal)}
+    return {
+        series.id: Decimal(series.price)
+        for _, series in listed
+        if isinstance(series.price, int | Decimal)
+    }
 
 
 def fault_changes(scenario: Scenario) -> list[PlannedChange]:
-    """The changes of seats and licences that faults plan, in order of time. They have no keys yet,
-    and a sender only if the fault names one."""
+    """The changes of validators and licences that faults plan, in order of time. They have no keys
+    yet, and a sender only if the fault names one."""
     changes = []
     for index, (path, fault) in enumerate(entries("faults", scenario.faults, object)):
         if not isinstance(fault, CommitteeChange) or not whole(fault) or fault.node is None:

@@ -1,7 +1,9 @@
-"""Makes later steps wait for a step that eases a limit on holders.
+"""Makes later planned transactions (*steps*) wait for one that eases a limit on a security's
+holders.
 
-A stricter limit comes unannounced, like a freeze. But the purchases that follow a looser one may
-need it, and only the limits before it tell the two apart.
+Nobody waits for a stricter limit: like a freeze, it takes its targets by surprise. But purchases
+that follow a looser limit may need it. Both are the same type of transaction, so this module tracks
+the limits to tell them apart.
 """
 
 from __future__ import annotations
@@ -19,7 +21,8 @@ from scenarios.workload.base import Submission
 
 
 def with_easings_announced(plan: Iterable[Submission], genesis: Genesis) -> Iterator[Submission]:
-    """Yield the steps of a plan. An ordered one that eases a limit gets a round of its own."""
+    """Yield the steps of a plan. A step that eases a limit gets the ordering "round", for which all
+    later steps wait, unless it is exempt from all ordering."""
     limits = {series.id: series.rules.limits for series in genesis.series}
     for step in plan:
         is_easing = False

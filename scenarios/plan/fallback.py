@@ -1,4 +1,7 @@
-"""Gives a purchase the form in which the account of its ``fallback`` pays."""
+"""Rewrites a planned purchase so that the buyer's second account pays for it.
+
+The plan names that account as the step's ``fallback``, for when the usual one lacks the money.
+"""
 
 from __future__ import annotations
 

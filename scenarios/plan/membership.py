@@ -1,8 +1,9 @@
 """Builds the co-signed VALIDATOR_UPDATE transactions of reconfiguration faults.
 
-Additions, removals and key rotations are planned before the run. Proactive recovery is decided
-during the run, so its transactions come from a validator whose party sends nothing else; this keeps
-the numbers of planned requests unchanged.
+Additions, removals and key rotations are planned before the run. *Proactive recovery*, which
+restarts validators in turn with new keys, is decided during the run. Its transactions come from a
+validator whose party sends nothing else (the *secretary*), so that planned requests keep their
+sequence numbers.
 """
 
 from __future__ import annotations
@@ -25,8 +26,8 @@ from scenarios.workload.base import Submission
 
 
 def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
-    """Yield the planned VALIDATOR_UPDATEs in time order, assuming that each succeeds unless a
-    coalition leaves it too few signatures."""
+    """Yield the planned VALIDATOR_UPDATEs in time order. Each is assumed to succeed, unless
+    Byzantine validators that refuse to sign leave it short of a quorum."""
     register, changes = register_for_faults(scenario)
     for change in changes:
         if isinstance(change.body, ValidatorUpdate) and change.fault is not None:
@@ -43,8 +44,9 @@ def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
 
 
 def later_terms(scenario: Scenario) -> Counter[NodeId]:
-    """Count each node's returns to the validator set, up to the last that a fault orders. The node
-    starts with a spare key for each. For a later return, ``admit`` supplies the key."""
+    """Count how often each node rejoins the validator set, up to the last time that a fault orders
+    it. The node starts with a spare key for each. For a later return, the action ``admit`` supplies
+    the key."""
     register, changes = register_for_faults(scenario)
     returns: Counter[NodeId] = Counter()
     terms: Counter[NodeId] = Counter()

@@ -1,5 +1,8 @@
 """Finds what needs an open business day in a scenario that opens none.
 
+The ledger has no date until a DAY_OPEN transaction gives it one. If a scenario needs a date, the
+loader adds a ``days`` workload, or warns.
+
 A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
 Four rules need a day for some transactions only: a trade's settlement date, a claim's expiry, a
 series' limit on transfers within a window of days, and its holding period.
@@ -38,7 +41,8 @@ from scenarios.workload.verbs import Verbs
 _DATED: Final = tx.types_with("dated")
 _DATE_FIELDS: Final = frozenset({"expires", "hold_days", "settlement_date"})
 _AFTER_THE_DATE: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
-"""The expected codes that a step can get only on an open day. Other refusals need none."""
+"""The expected result codes that a step can get only on an open day. A step that expects another
+refusal needs no day."""
 
 
 def opens_days(document: Raw) -> bool:
@@ -72,16 +76,17 @@ def unmet_need(document: Raw, scenario: Scenario, *, is_valid: bool) -> str:
 
 
 def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
-    """The table of the workload that meets the need; None if no central bank could open a day."""
+    """The TOML table of a ``days`` workload to add; None if there is no central bank to open
+    days."""
     parties = RawGenesis(document).merged("parties").values()
     if all(PARTY_ROLES.get(str(party.get("role"))) != "sbp" for party in parties):
         return None
     start_us = 0
-    # Real days begin at midnight, but short ones must keep in step with a daily workload's.
+    # 24-hour days begin at midnight, but shortened ones must keep in step with a daily workload's.
     if whole(scenario.calendar) and scenario.calendar.day != CLOCK_DAY_US:
-        workloads = (each for _, each in entries("workload", scenario.workload, Workload))
-        daily = (each for each in workloads if isinstance(each, Coupons | Commodity))
-        start_us = min((each.start for each in daily if whole(each.start)), default=0)
+        workloads = (load for _, load in entries("workload", scenario.workload, Workload))
+        daily = (load for load in workloads if isinstance(load, Coupons | Commodity))
+        start_us = min((load.start for load in daily if whole(load.start)), default=0)
     return {"kind": "days", "start": show_duration(start_us)}
 
 
@@ -111,7 +116,8 @@ def _dated_steps(scenario: Scenario) -> Iterator[str]:
 
 
 def _candidates(workload: Workload, context: Context, has_limits: bool) -> Iterator[Submission]:
-    """The submissions that may need a day. Bulk load is planned only if a series has a limit."""
+    """A workload's transactions, if any may need a day. Planning is costly, so a workload other
+    than a script is planned only if some series has a limit that depends on the date."""
     steps = workload.steps if isinstance(workload, Script) else ()
     if has_limits or any(step.tx in _DATED or _DATE_FIELDS & step.body.keys() for step in steps):
         yield from workload.submissions(context)

@@ -1,7 +1,8 @@
-"""The parties and nodes that verbs bring into a run.
+"""Finds the *newcomers*: parties and nodes that join during a run, by the scenario's actions
+(*verbs*) ``onboard`` and ``admit``.
 
 Nothing that shapes the start of a run may depend on them. A verb that is typed into a running
-network then leaves the past unchanged, and the saved file gives the same digest.
+network then leaves the past unchanged, so the saved scenario replays the same run.
 
 A former validator restarts with a new key. A new firm's client is called ``NAME.desk``, because the
 firm may later get a node. In a ``partition``, a new node and its client join the unlisted
@@ -35,7 +36,7 @@ class Newcomer(NamedTuple):
     """A party that a verb registers."""
 
     role: str
-    """The word after ``as``, or ``validator`` for a party that only ``admit`` names."""
+    """The role that ``onboard`` gives in ``as``, or ``validator`` if only ``admit`` names it."""
     city: str
     """The city of its client."""
 
@@ -49,7 +50,7 @@ class Entrants(NamedTuple):
 
 
 def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
-    """Yield the well-formed verbs that change parties, licences or seats."""
+    """Yield the well-formed verbs that change parties, licences or validators."""
     for _, workload in entries("workload", scenario.workload, Verbs):
         for _, verb in entries("steps", workload.steps, Verb):
             if any(_subjects(verb)) and whole(verb):
@@ -69,6 +70,7 @@ def newcomers(scenario: Scenario) -> Entrants:
     in_use = filter(whole, (*cities.values(), *latency_cities(scenario)))
     spellings = {city_key(city): city for city in in_use}
     placed = {party: city for party, city in party_cities(scenario).items() if city}
+    # Onboardings come first, since an `admit` takes over its party's role and city.
     for verb in sorted(verbs, key=lambda verb: verb.onboard is None):
         id_ = verb.onboard or str(verb.admit)
         stated = verb.city and spellings.get(city_key(verb.city), verb.city)
@@ -101,6 +103,7 @@ def all_ledger_nodes(scenario: Scenario) -> list[Validator]:
 
 
 def without_business(scenario: Scenario) -> Scenario:
-    """The scenario with no workload but its verbs of governance, which a fault may rely on."""
+    """The scenario with no workload but the verbs that change parties, licences or validators, on
+    which a fault may rely."""
     verbs = tuple(governance_verbs(scenario))
     return replace(scenario, workload=(Verbs(steps=verbs),) if verbs else ())

@@ -1,8 +1,9 @@
-"""Reads the names of nodes, for files, options, the prompt, ``show``, the API and the test kit.
+"""Resolves the words by which users name nodes, in files, options, commands and the API.
 
 A word means the first of these that fits: an id, a keyword such as ``leader``, a position such as
-``v1``, or a display name. It becomes an id or a selector, so a
-loaded scenario has no other spellings. An unknown or ambiguous word stays, and is refused later.
+``v1``, or a display name. It becomes an id or a *selector*, such as ``primary`` or ``city:dubai``,
+so a loaded scenario has no other spellings. An unknown or ambiguous word stays, and is refused
+later.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ class NodeNames:
 
     @classmethod
     def of(cls, scenario: Scenario, cities: Collection[str] = ()) -> NodeNames:
-        """The names of a scenario, with those of its clients and newcomers."""
+        """The names of a scenario, including its clients and those who join during the run."""
         late = newcomers(scenario)
         clients = (*client_parties(scenario), *(client_id(id_, late.nodes) for id_ in late.nodes))
         nodes = (*ledger_nodes(scenario), *light_observers(scenario))
@@ -63,7 +64,7 @@ class NodeNames:
         validators = list(named_tables(document, "validators"))
         parties = RawGenesis(document).merged("parties").values()
         everyone = (*validators, *named_tables(document, "observers"), *parties)
-        named = [(one["id"], str(one.get("name", ""))) for one in everyone]
+        named = [(table["id"], str(table.get("name", ""))) for table in everyone]
         for step in _steps(document):
             named += ((str(step[verb]), "") for verb in ("onboard", "admit") if verb in step)
         return cls([seat["id"] for seat in validators], named, cities)
@@ -75,7 +76,7 @@ class NodeNames:
         return NameIndex((name, id_) for id_, name in (*self.named, *shown))
 
     def called(self, name: str) -> list[str]:
-        """The ids that have a display name, in any letter case."""
+        """The ids whose display name is ``name``, in any letter case."""
         return self._index.equal(name)
 
     def selector(self, word: str, leader: str | None = None) -> str:
@@ -104,9 +105,10 @@ class NodeNames:
     def in_fault(self, table: Mapping[str, Any]) -> Raw:
         """The raw table of a fault, with ids and selectors."""
         fault = self.resolved(table, *_OF_FAULTS)
+        # `node = 2` means two random nodes.
         if (count := str(table.get("node"))).isdecimal() and count not in self.ids:
             fault["node"] = f"random:{count}"
-        if table.get("kind") not in ("skew", "jump"):  # theirs is a duration
+        if table.get("kind") not in ("skew", "jump"):  # In these clock faults, `by` is a duration.
             fault = self.resolved(fault, "by")
         if isinstance(fault.get("when"), dict):
             fault["when"] = self.resolved(fault["when"], "node")

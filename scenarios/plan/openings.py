@@ -1,4 +1,9 @@
-"""Finds the business days that the workloads of a scenario plan to open."""
+"""Finds the business days that the workloads of a scenario plan to open, and when.
+
+A day begins with a DAY_OPEN transaction, sent by a ``days`` or ``market`` workload or by a script.
+With *real weeks*, the simulator's clock also runs through weekends and holidays; otherwise one
+business day follows the other directly.
+"""
 
 from __future__ import annotations
 
@@ -59,24 +64,27 @@ def business_year(first: datetime.date, closed: ClosedDays, number: int = 0) -> 
 
 
 def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[int]]:
-    """Return (first business date, closed days that don't depend on the seed, opening times)."""
+    """Return (first business date, closed days that don't depend on the seed, opening times). Days
+    after the last opening time follow at regular intervals."""
     spec, workloads = merged(scenario), scenario.workload
     first = first_business_day(scenario, spec)
-    closed = closed_days(spec).union(*(it.holidays(first) for it in workloads))
-    days = next((it for it in workloads if isinstance(it, Days)), None)
-    market = next((it for it in workloads if isinstance(it, Market)), None)
+    closed = closed_days(spec).union(*(load.holidays(first) for load in workloads))
+    days = next((load for load in workloads if isinstance(load, Days)), None)
+    market = next((load for load in workloads if isinstance(load, Market)), None)
     opener = days or market
-    scripted = sorted(pair for it in workloads if isinstance(it, Script) for pair in it.openings())
+    scripted = sorted(
+        pair for load in workloads if isinstance(load, Script) for pair in load.openings()
+    )
     if opener is not None and not (scripted and days and days.count):
         return first, closed, [opener.start]
-    openings_us, wanted = list[int](), first
+    openings_us, next_day = list[int](), first
     if days is not None and days.count:  # a script opens the later days
         kind = RealWeeks if has_real_weeks(scenario) else Timetable
         regular = kind(first, closed, scenario.calendar.day, [days.start])
         openings_us = [regular.span_us(number)[0] for number in range(days.count)]
-        wanted = regular.date_of(days.count)
+        next_day = regular.date_of(days.count)
     for at_us, day in scripted:
-        if day == wanted and (not openings_us or at_us >= openings_us[-1]):
+        if day == next_day and (not openings_us or at_us >= openings_us[-1]):
             openings_us.append(at_us)
-            wanted = next_business_day(wanted, closed)
+            next_day = next_business_day(next_day, closed)
     return first, closed, openings_us

@@ -1,8 +1,9 @@
-"""Takes a coalition's signatures off the planned removal of one of its members.
+"""Takes the signatures of a Byzantine coalition off the planned removal of one of its members.
 
-Only a coalition whose members and times the scenario states is known when the plan is made. Any
-other one signs, and then keeps the removal out of blocks. That needs no more members than a refusal
-to sign, so the removal has no better chance.
+Removing a validator needs the signatures of a quorum, and the coalition refuses its own. But the
+plan knows a coalition only if the scenario states its members and times. Any other coalition signs,
+and then keeps the removal out of blocks. That takes no more members than refusing to sign does, so
+the removal has no better chance.
 """
 
 from __future__ import annotations

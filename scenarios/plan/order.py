@@ -1,11 +1,14 @@
 """The order of the plan: which earlier steps must have a result before a step is sent.
 
-The plan is cut into rounds. Each DAY_OPEN is a round, before the other steps of its instant. So is
-each instant with an operator's step, and so is the business between two of them: orders, bids,
-trades and payments. A step waits for all earlier rounds. Within its round, it waits for the earlier
-steps on its deal or on its accounts. Steps of one instant race, except that a deal is opened first.
-The steps of intraday credit have rounds of their own: the terms and the draws at the start of their
-instant, and the repayments at its end (``PHASES``).
+A *step* is a planned transaction, and an *instant* is one planned time. After an outage many steps
+are due at once, and without this order a bid could reach the ledger before its auction opens.
+
+The plan is cut into *rounds*. Each DAY_OPEN is a round, before the other steps of its instant. So
+is each instant with an *operator's step*, and so is the *business* between two of them: orders,
+bids, trades and payments. A step waits for all earlier rounds. Within its round, it waits for the
+earlier steps on its deal or on its accounts. Steps of one instant race, except that a deal is
+opened first. The steps of intraday credit have rounds of their own: the terms and the draws at the
+start of their instant, and the repayments at its end (``PHASES``).
 
 Business also includes transfers, and the minting and burning of cash. An operator's step is any
 other, such as a fixing, an attestation, a licence, a freeze, a coupon, or the opening, closing or
@@ -15,13 +18,17 @@ Some steps have *no order*: each is sent at its time, and no step waits for it. 
 ``wait = false``, ``requests``, transfers of cash that aren't ``ordered``, and the transactions of
 faults.
 
-From schema 5, a restrictive order, such as a freeze or a suspension, comes unannounced, so it races
-with its target's payments after an outage. It waits for earlier rounds, but only these wait for it:
-its signers, later orders, steps that may undo it, and steps with ``wait = true``.
-A ``move`` holds up no round either. Only these wait for it: steps on its accounts, orders against
-its parties, and steps with ``wait = true``.
-Nor do the verbs ``admit`` and ``expel``, unless they state ``wait = true``. Only these wait for
-them: later changes of seats, a script's transactions, and steps with ``wait = true``.
+From schema 5 of the file format, three kinds of step wait for earlier rounds, but hold up no later
+round. Each belongs to named *groups*, and only steps that await such a group wait for it:
+
+- An authority's restrictive order, such as a freeze, is *unannounced*: it races with its target's
+  payments after an outage. Its signers, later orders, and steps that may undo it wait for it.
+- A ``move`` (an investor's change of custodian) is awaited by steps on its accounts, and by orders
+  against its parties.
+- ``admit`` and ``expel``, which change the validators' *seats*, are awaited by later changes of
+  seats and by a script's transactions. With ``wait = true``, they do hold up their round.
+
+A step with ``wait = true`` waits for all three kinds.
 
 ``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
@@ -46,12 +53,13 @@ Debit = tuple[Holding, int]
 """A holding, and the minor units that a step takes from its free balance."""
 
 OPERATOR_TYPES: Final = tx.types_with("operator")
-"""Every other type is business, and has legs or a case in ``subjects_of``."""
+"""The types of operators' steps. Any other type must have legs, or a case in ``subjects_of``."""
 
 _UNDOES: Final = {order.lifted_by: name for name, order in tx.RESTRAINTS.items() if order.lifted_by}
-"""The type of restrictive order that each of these types may undo."""
+"""Transaction type -> the type of restrictive order that it may undo."""
 _RESTRICTIONS: Final = tx.RESTRAINTS.keys() - tx.types_with("sets key")
-"""The orders that come unannounced. Later steps wait for a new key, since they may need it."""
+"""The types of unannounced orders. Those that set a key are left out, since later steps may need
+that key."""
 ALL_ORDERS: Final = "all orders"
 """The group to which every unannounced order belongs."""
 ALL_MOVES: Final = "all moves"
@@ -83,7 +91,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 
     round: int
     subjects: Subjects | None
-    """The deal and accounts that the step concerns; None for an administrative transaction."""
+    """The deal and accounts that the step concerns; None for an operator's step."""
     overlap_us: int = 0
     """The step doesn't wait for steps on its accounts planned at most this long before it."""
     debits: tuple[Debit, ...] = ()
@@ -91,13 +99,14 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
     Such a step overlaps others only if the balances on the ledger cover it."""
     order_groups: tuple[str, ...] = ()
-    """The groups of an unannounced order, move or change of seats, which hold up no round."""
+    """The groups to which the step belongs, if it is an unannounced order, a move or a change of
+    seats."""
     awaited_groups: tuple[str, ...] = ()
     """The step waits for the unannounced orders of earlier rounds that are in these groups."""
 
 
 def restricts(step: Submission) -> bool:
-    """Whether a step is a restrictive order that ``wait = true`` doesn't announce."""
+    """Whether a step is an unannounced order: a restrictive one without ``wait = true``."""
     if step.type not in _RESTRICTIONS or step.ordering == "round" or step.is_move:
         return False
     body = body_of(step)
@@ -145,7 +154,8 @@ def phase_of(step: Submission) -> int:
 
 
 def opens_day(step: Submission) -> bool:
-    """Whether a step is part of a day's opening, and so is awaited even from an absent party."""
+    """Whether a step is part of a day's opening. Later steps wait for such a step even if a fault
+    keeps its party from sending."""
     return step.type == "DAY_OPEN" or step.ordering == "day-terms"
 
 
@@ -186,39 +196,44 @@ def places(
 def _among_orders(
     step: Submission, place: Place, groups: set[str], *, seats_hold_rounds: bool
 ) -> Place:
-    """Relate a step to the unannounced orders so far, whose ``groups`` an order adds to."""
+    """Add to a step's place the groups that it belongs to, and those that it waits for.
+
+    ``groups`` has the groups of all earlier steps, and gains those of this one.
+    """
     signers = [f"orders of {party}" for party in (step.party, *step.cosigners)]
-    own: tuple[str, ...] = ()
+    joined: tuple[str, ...] = ()
     if step.lane and step.verb:
         parties = (step.lane.customer, step.verb.spec.to)
-        own = (ALL_MOVES, *(f"moves of {name}" for name in (*parties, *step.lane.accounts)))
-        known = [ALL_ORDERS]
+        joined = (ALL_MOVES, *(f"moves of {name}" for name in (*parties, *step.lane.accounts)))
+        relevant = [ALL_ORDERS]
     elif restricts(step):
-        own = (ALL_ORDERS, _target_group(step.type, step), *signers)
-        known = [ALL_ORDERS]
+        joined = (ALL_ORDERS, _target_group(step.type, step), *signers)
+        relevant = [ALL_ORDERS]
     elif step.ordering == "round":
-        known = [ALL_ORDERS, ALL_MOVES]
+        relevant = [ALL_ORDERS, ALL_MOVES]
     elif opens_day(step):  # or else all of the day's business would wait for the order
-        known = []
+        relevant = []
     elif step.type in _UNDOES:
-        known = [*signers, _target_group(_UNDOES[step.type], step)]
+        relevant = [*signers, _target_group(_UNDOES[step.type], step)]
     else:
-        known = signers
+        relevant = signers
     if ALL_MOVES in groups and (step.type in _UNDOES or restricts(step)):
         body = body_of(step)
         target = _target_of(body) or getattr(body, "account", "") or getattr(body, "source", "")
-        known.append(f"moves of {target}" if target else ALL_MOVES)
+        relevant.append(f"moves of {target}" if target else ALL_MOVES)
     if (
         step.verb
         and step.verb.spec.is_about_seat
         and not (step.verb.spec.wait or seats_hold_rounds)
     ):
-        own = (ALL_SEATS,)
+        joined = (ALL_SEATS,)
     if ALL_SEATS in groups and _follows_seats(step):
-        known = [*known, ALL_SEATS]
-    groups.update(own)
-    awaited = tuple(group for group in known if group in groups)
-    return replace(place, order_groups=own, awaited_groups=awaited) if awaited or own else place
+        relevant = [*relevant, ALL_SEATS]
+    groups.update(joined)
+    awaited = tuple(group for group in relevant if group in groups)
+    return (
+        replace(place, order_groups=joined, awaited_groups=awaited) if awaited or joined else place
+    )
 
 
 def _follows_seats(step: Submission) -> bool:
@@ -250,6 +265,7 @@ class _Placer:
         self._is_round_open = False
         """Whether the next step joins the current round."""
         self._deals: Final[dict[str, tuple[str, ...]]] = {}
+        """Deal -> the accounts that its first step named."""
         self._in_business: Final[set[str]] = set()
         """The accounts that orders, bids, trades or queued payments have named."""
         self._trades: Final[dict[str, tuple[Debit, ...]]] = {}
@@ -268,13 +284,18 @@ class _Placer:
             read.append((step, body, subjects))
             is_operators = subjects is None and step.ordering != "none" and step.type != "DAY_OPEN"
             is_own_round |= is_operators or step.ordering == "round" or step.ordering in PHASES
+        # An instant that is a round of its own is closed off from the steps before and after it.
         self._is_round_open &= not is_own_round
-        found = [None if it[0].ordering == "none" else self._place(*it) for it in read]
+        placed = [
+            None if step.ordering == "none" else self._place(step, body, subjects)
+            for step, body, subjects in read
+        ]
         self._is_round_open &= not is_own_round
-        return found
+        return placed
 
     def _place(self, step: Submission, body: tx.Body | None, subjects: Subjects | None) -> Place:
-        self._round += step.type == "DAY_OPEN" or not self._is_round_open
+        if step.type == "DAY_OPEN" or not self._is_round_open:
+            self._round += 1
         self._is_round_open = step.type != "DAY_OPEN"
         if subjects is None:
             return Place(self._round, None)
@@ -284,6 +305,8 @@ class _Placer:
         overlaps = step.ordering == "overlapping"
         is_transfer = tx.deal_kind(body) == "transfer"
         if is_transfer:
+            # Transfers between accounts that no other business has used needn't wait for recent
+            # steps.
             overlaps |= self._in_business.isdisjoint(subjects.accounts)
         elif step.ordering not in PHASES:
             self._in_business.update(subjects.accounts)
@@ -310,5 +333,5 @@ class _Placer:
 
 
 def stated_debits(body: tx.Body) -> tuple[Debit, ...]:
-    """What the legs of a transaction take from their sources."""
+    """The amounts that the legs of a transaction take from their source accounts."""
     return tuple(((leg.source, leg.amount.asset), leg.amount.amount) for leg in body.legs())

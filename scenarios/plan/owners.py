@@ -1,4 +1,7 @@
-"""The owners of validators, for expectations, ``seats`` and the selector ``owner:NAME``."""
+"""Groups a scenario's validators by their owners, the institutions that run them.
+
+Validators with one owner can fail or collude together; a fault names them as ``owner:NAME``.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,8 @@ from scenarios.syntax.conversion import entries
 
 
 def named_owners(validators: Iterable[Validator]) -> set[str]:
-    """The owners that some validator names, as opposed to validators that only own themselves."""
+    """The owners that validators state. A validator that states none counts as its own owner, and
+    is left out here."""
     return {validator.owner for validator in validators if validator.owner}
 
 

@@ -1,4 +1,5 @@
-"""The transaction with which a central bank tests the network before it closes a sale."""
+"""The *probe*: an empty transaction with which the central bank tests that the network is serving,
+before it closes an auction or an offer."""
 
 from __future__ import annotations
 
@@ -11,7 +12,8 @@ from nodes.ledger.values.receipts import Receipt
 PROBE_EXPIRY: Final = 2**53 - 1
 """An expiry height that no chain reaches. It tells a probe from a user's NOOP in a stored chain."""
 PROBE: Final = Transaction(Noop(), expiry_height=PROBE_EXPIRY).encode()
-"""Rules versions 1 and 2 answer it with E_SCHEMA, which shows just as well that they serve."""
+"""The encoded probe. Versions 1 and 2 of the ledger's rules refuse it with E_SCHEMA, but any answer
+shows that the network is serving."""
 
 
 def user_receipts(block: Block) -> list[Receipt]:

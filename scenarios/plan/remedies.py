@@ -1,4 +1,7 @@
-"""Relates a refused step to the earlier steps whose absence can explain the refusal.
+"""Finds the planned transactions (*steps*) that could remove the cause of another step's refusal.
+
+A fault may delay a payment, so that a later one is refused for lack of money. The run can send the
+refused step again once the delayed one has succeeded.
 
 A step *provides* some keys, and a refusal *lacks* some. If they have a key in common, the step may
 remove the reason for the refusal: it brings the money that was lacking, it concerns the same deal,
@@ -20,8 +23,8 @@ from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 
 Key = tuple[str, str]
-"""("account", its id), ("deal", its name), ("name", any id in an operator's step) or ("type", a
-transaction type)."""
+"""One of ("account", its id), ("deal", its name), ("name", any id in an administrative step, such
+as a licence or a freeze) and ("type", a transaction type)."""
 
 UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
@@ -90,7 +93,8 @@ def may_be_repeated(step: Submission, code: str) -> bool:
     if code in ("", codes.OK, codes.E_DUP, step.expect_code, *TOO_LATE) or step.type == "DAY_OPEN":
         return False
     transaction = tx.decode(step.operation)
-    return transaction is not None and not transaction.reference  # which keeps its first result
+    # A transaction with a reference (idempotency key) would only get its first result again.
+    return transaction is not None and not transaction.reference
 
 
 def has_reference(step: Submission) -> bool:

@@ -1,4 +1,8 @@
-"""The validator sets that a scenario plans, for everything that must know them before the run."""
+"""Predicts the validator sets of a run, for code that must know them before it starts.
+
+A *seat* is a place in the validator set. Faults change seats, and so do the *verbs* (scenario
+actions) ``admit``, ``expel`` and ``revoke``. A ``Register`` tracks seats and licences.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,7 @@ def has_seat_verbs(scenario: Scenario) -> bool:
 def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
     """The register at the start, and its planned changes of licences and seats in order of time.
 
-    Without verbs of seats, only faults count, so that every released file stays valid.
+    Without such verbs, only faults count, so that files of earlier releases stay valid.
     """
     if not has_seat_verbs(scenario):
         return Register(seat.id for seat in seats(scenario)), fault_changes(scenario)
@@ -39,12 +43,15 @@ def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]
 
 
 def register_for_faults(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
-    """Like ``planned_register``, as the faults that send a VALIDATOR_UPDATE see it.
+    """The register and the changes that faults assume when they build a VALIDATOR_UPDATE.
 
-    Without verbs of seats, they assume that every removal succeeds, and ignore revocations. Their
-    signers, and so the digests of saved counterexamples, depend on that.
+    If no verb changes seats, faults assume that every removal succeeds, and ignore revoked
+    licences. That decides who signs, so saved failing runs replay exactly only as long as it stays
+    so.
     """
-    updates = [it for it in fault_changes(scenario) if isinstance(it.body, ValidatorUpdate)]
+    updates = [
+        change for change in fault_changes(scenario) if isinstance(change.body, ValidatorUpdate)
+    ]
     if updates and has_seat_verbs(scenario):
         return planned_register(scenario)
     return Register((seat.id for seat in seats(scenario)), fewest=0), updates

@@ -52,8 +52,11 @@ def with_owners_resolved(scenario: Scenario) -> Scenario:
 
 
 def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
-    """An owner's validators, and the clients of the parties with their ids if ``fault`` can hit a
-    client. ``all:validators`` spares all clients, and other selectors stay as they are."""
+    """The nodes that a fault hits through one selector.
+
+    ``owner:NAME`` gives the owner's validators and, if the fault can hit a client, the clients of
+    the same parties. ``all:validators`` gives no clients. Any other selector is returned as it is.
+    """
     if not selector.startswith((OWNER, ALL_VALIDATORS)):
         return [selector]
     validators = selected(scenario, ALL_VALIDATORS) or ()

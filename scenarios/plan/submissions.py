@@ -1,4 +1,8 @@
-"""Merges the transactions of all workloads and faults into one plan, ordered by time."""
+"""Merges the transactions of all workloads and faults into one plan, ordered by time.
+
+A *submission* is a planned transaction with its time and sender. A run hands each to its sender's
+client when it is due.
+"""
 
 from __future__ import annotations
 
@@ -39,8 +43,8 @@ _AT: Final = attrgetter("at_us")
 
 
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """Yield all planned submissions in time order. Those of one instant follow their phases, and
-    then the order of the workloads."""
+    """Yield all planned submissions in time order. Those of the same time are sorted by
+    ``phase_of``, which puts a day's opening first, and then by workload."""
     plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
     validators = genesis.committee.ids
     for index, workload in enumerate(scenario.workload):
@@ -59,7 +63,7 @@ def plan_of(scenario: Scenario) -> list[Submission]:
 
 
 def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
-    """The ``priced_on`` of the steps that have one, by their proposal."""
+    """Map each trade's proposal to the business day for which it was priced, if that is known."""
     days = {}
     for step in steps:
         if step.priced_on and isinstance(proposal := body_of(step), DvpPropose):
@@ -113,7 +117,7 @@ def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
 def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
     """Report revocations whose target isn't an exchange or whose sender isn't a licensor."""
     firms = [party.id for party in genesis.parties if party.role == "vasp"]
-    firms += (id_ for id_, it in newcomers(scenario).parties.items() if it.role == "exchange")
+    firms += (id_ for id_, party in newcomers(scenario).parties.items() if party.role == "exchange")
     licensors = _licensors(genesis)
     for path, fault in entries("faults", scenario.faults, RevokeLicence):
         if isinstance(fault.node, str) and fault.about not in firms:

@@ -27,8 +27,8 @@ def timetable_of(scenario: Scenario, *, drawn: bool = True) -> Timetable:
         return weeks
     first, closed, openings_us = planned_days(scenario)
     workloads = scenario.workload
-    market = next((it for it in workloads if isinstance(it, Market)), None)
-    if drawn and market is not None and not any(isinstance(it, Days) for it in workloads):
+    market = next((load for load in workloads if isinstance(load, Market)), None)
+    if drawn and market is not None and not any(isinstance(load, Days) for load in workloads):
         context = cheap_context(scenario, workloads.index(market))
         closed = market.plan(context).closed
     return Timetable(first, closed, scenario.calendar.day, openings_us)

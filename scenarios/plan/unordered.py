@@ -1,10 +1,13 @@
-"""The few steps that still wait under ``ordered = false``, as they did before release 0.5.0.
+"""Picks the few planned transactions (*steps*) that keep their order under ``ordered = false``.
+
+With that setting, a step is sent at its time without waiting for earlier results, as before release
+0.5.0. The exceptions are:
 
 - Steps with ``wait = true``, and those of a ``market``.
 - From rules version 3 on, a ``log``'s trades, and the central bank's steps outside scripts that
   open a day, fix a rate or price, close or settle a sale, or service a series.
 
-These steps share one order, wait only for each other, and go on without an absent party.
+These steps wait only for each other, and not for a party that a fault keeps from sending.
 """
 
 from __future__ import annotations
@@ -22,7 +25,8 @@ _IN_SEQUENCE: Final[dict[object, tuple[str, ...]]] = {
     "log": ("DVP_PROPOSE", "DVP_MATCH"),
     "offer": ("OFFER_CLOSE", "OFFER_SETTLE"),
 }
-"""By kind of workload: the types that release 0.4.0, with rules version 3, sent in sequence."""
+"""Kind of workload -> the transaction types that release 0.4.0 (rules version 3) sent in
+sequence."""
 
 
 def earlier_ordering(workload: Workload, step: Submission, rules_version: int) -> Ordering:

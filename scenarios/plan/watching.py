@@ -1,4 +1,7 @@
-"""Resolves the parties that a light observer watches to their accounts."""
+"""Resolves the parties that a light observer watches to their accounts.
+
+A *light observer* is a node that keeps no ledger, and asks for proofs about chosen accounts.
+"""
 
 from __future__ import annotations
 

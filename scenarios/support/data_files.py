@@ -55,8 +55,8 @@ def headings() -> list[Heading]:
 @cache
 def _names(folder: str, prefix: str, suffix: str) -> tuple[str, ...]:
     names = (item.name for item in resources.files(PACKAGE).joinpath(folder).iterdir())
-    found = (n for n in names if n.startswith(prefix) and n.endswith(suffix))
-    return tuple(sorted(n[len(prefix) : len(n) - len(suffix)] for n in found))
+    matching = (n for n in names if n.startswith(prefix) and n.endswith(suffix))
+    return tuple(sorted(n[len(prefix) : len(n) - len(suffix)] for n in matching))
 
 
 def shipped_calendars() -> tuple[str, ...]:

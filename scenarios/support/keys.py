@@ -22,7 +22,7 @@ class Keys:
         self.party = cache(lambda id_: self._signer("party", id_))
 
     def successor(self, party: str) -> Signer:
-        """The key with which a party co-signs its own KEY_ROTATE."""
+        """The new key that a party's KEY_ROTATE installs, and with which it co-signs that."""
         return self._signer("party", f"{party}/successor")
 
     def recovered(self, party: str, at_us: int) -> Signer:

@@ -23,6 +23,7 @@ def by_mark(data: bytes) -> str:
 
 def by_zeros(data: bytes) -> str:
     """Detect UTF-16 without a byte-order mark from its zero bytes; "" for other text."""
+    # In mostly ASCII text, UTF-16 makes every second byte zero; more than a third will do.
     if data[:1000].count(b"\x00") * 3 <= len(data[:1000]):
         return ""
     return "utf-16-be" if data[:1] == b"\x00" else "utf-16-le"

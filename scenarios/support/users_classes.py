@@ -1,4 +1,8 @@
-"""Imports a user's check or attack, and rejects a class whose methods would never be called."""
+"""Imports a user's check or attack, and rejects a class whose methods would never be called.
+
+Users subclass ``chainsim.Check`` or ``chainsim.Attack``, override its *hooks* (the methods
+``on_...``), and name the class in a scenario as ``module:Class``.
+"""
 
 from __future__ import annotations
 
@@ -20,26 +24,26 @@ def find_attack(name: str) -> type[Attack]:
 
 
 def find_subclass(name: str, kind: str, base: type[T]) -> type[T]:
-    """Import ``module:Class``, which errors call a ``kind``. It must override some of the methods
-    ``on_...`` of ``base``. Raises ``ConfigurationError``."""
-    own = import_named(name, kind)
-    if not (isinstance(own, type) and issubclass(own, base)):
+    """Import ``module:Class``, which must subclass ``base`` and override some of its hooks.
+    ``kind`` is the word for the class in error messages. Raises ``ConfigurationError``."""
+    cls = import_named(name, kind)
+    if not (isinstance(cls, type) and issubclass(cls, base)):
         raise ConfigurationError(f"{name} is not a subclass of chainsim.{base.__name__}")
     hooks = [method for method in vars(base) if method.startswith("on_")]
-    for method in dir(own):
-        if method.startswith("on_") and method not in hooks and callable(getattr(own, method)):
+    for method in dir(cls):
+        if method.startswith("on_") and method not in hooks and callable(getattr(cls, method)):
             hint = did_you_mean(method, hooks)
             raise ConfigurationError(f"{name} has {method}, which chainsim never calls{hint}")
-    if all(getattr(own, hook) is getattr(base, hook) for hook in hooks):
-        verb = f"{base.__name__.lower()}s"
+    if all(getattr(cls, hook) is getattr(base, hook) for hook in hooks):
+        verb = f"{base.__name__.lower()}s"  # "checks" or "attacks"
         raise ConfigurationError(f"{name} {verb} nothing; define one of {', '.join(hooks)}")
-    if not _takes(own, 0):
+    if not _takes(cls, 0):
         raise ConfigurationError(f"{name}.__init__ must need no argument besides self")
     for hook in hooks:
         parameters = signature(getattr(base, hook)).parameters
-        if not _takes(getattr(own, hook), len(parameters)):
+        if not _takes(getattr(cls, hook), len(parameters)):
             raise ConfigurationError(f"{name}.{hook} must take ({', '.join(parameters)})")
-    return own
+    return cls
 
 
 def _takes(function: Callable[..., object], arguments: int) -> bool:

@@ -1,7 +1,11 @@
 """Converts TOML data to structs, collecting every error.
 
 ``msgspec.convert`` stops at the first error, so this module walks the types from
-``msgspec.inspect`` itself and converts each field separately.
+``msgspec.inspect`` itself and converts each field separately. A value that fails becomes the
+placeholder ``FAILED``, so that later validation can still examine the rest of the scenario.
+
+A *unit*, such as "duration", selects the parser of a field (``scenarios.values.units``). A *family*
+is a set of table classes, such as all faults, among which the key ``kind`` chooses.
 """
 
 from __future__ import annotations
@@ -74,6 +78,8 @@ class Converter:
         plain: Plain = lambda _unit, value, _path: value,
         homes: remedies.Homes | None = None,
     ) -> None:
+        """``plain`` rewrites a value before its unit parses it. ``homes`` lists the tables that
+        have each field, for advice on a key in the wrong table."""
         self.errors: list[ScenarioError] = []
         self._families = families
         self._plain = plain
@@ -97,7 +103,7 @@ class Converter:
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
         """Convert a tagged table to the class of ``family`` that its ``kind`` selects."""
         if not isinstance(value, dict):
-            word = next((it for it in str(value).split() if it in family), "KIND")
+            word = next((word for word in str(value).split() if word in family), "KIND")
             return self.reject(path, f'expected a table, like {{ kind = "{word}", KEY = "VALUE" }}')
         kind = value.get("kind")
         if kind is None:
@@ -166,6 +172,7 @@ class Converter:
     def _described(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
         """Convert an annotated value; errors quote the type's description instead of its regex."""
         schema = type_.extra_json_schema or {}
+        # "x-file" marks a field whose value may be the name of a data file.
         if "x-file" in schema and isinstance(value, dict) and not _fits(type_.type, value):
             header = f"start each entry with [[{remedies.header(path)}]]"
             return self.reject(
@@ -212,7 +219,7 @@ class Converter:
 
 
 def _union_remedy(members: list[inspect.Type], value: Any, path: str) -> str:
-    """Advice for a text that has none of a field's forms, after the form that it resembles most."""
+    """Advice for a string that fits no member of a union, based on the one it resembles most."""
     if not isinstance(value, str):
         return ""
     bare = remedies.unquoted(value)
@@ -226,9 +233,10 @@ def _union_remedy(members: list[inspect.Type], value: Any, path: str) -> str:
             if not attempt.errors:
                 return _UNQUOTE
     usual, *others = members
-    if not all(isinstance(it, inspect.LiteralType) for it in others):
+    if not all(isinstance(other, inspect.LiteralType) for other in others):
         return ""
-    # A text that is not like the one word allowed was meant for the table or array.
+    # The field takes a table or array, or else a fixed word. The string resembles no such word, so
+    # it was meant as the table or array.
     if isinstance(usual, inspect.VarTupleType):
         return remedies.for_array(usual.item_type, value, path)
     if isinstance(usual, inspect.StructType):
@@ -280,7 +288,11 @@ def _fits(type_: inspect.Type, value: Any) -> bool:
     if isinstance(type_, inspect.Metadata):
         return _fits(type_.type, value) or _unit_of(type_) is not None
     if isinstance(type_, inspect.UnionType):
-        return any(_fits(it, value) for it in type_.types if not isinstance(it, inspect.NoneType))
+        return any(
+            _fits(member, value)
+            for member in type_.types
+            if not isinstance(member, inspect.NoneType)
+        )
     if isinstance(type_, inspect.StructType | inspect.DictType):
         return isinstance(value, dict)
     if isinstance(type_, inspect.VarTupleType | inspect.ListType):

@@ -19,12 +19,13 @@ def descriptions(cls: type) -> dict[str, str]:
 
     Fields without one are left out; so are all, if the source isn't installed.
     """
-    found: dict[str, str] = {}
-    if settings := getattr(cls, "SETTINGS", None):  # see ``with_settings``
-        found = {written(name, None)[0]: text for name, text in descriptions(settings).items()}
+    texts: dict[str, str] = {}
+    # A table that ``with_settings`` has generated takes its docstrings from its settings struct.
+    if settings := getattr(cls, "SETTINGS", None):
+        texts = {written(name, None)[0]: text for name, text in descriptions(settings).items()}
     for base in reversed(cls.__mro__[:-1]):
-        found |= _in_module(base.__module__).get(base.__name__, {})
-    return found
+        texts |= _in_module(base.__module__).get(base.__name__, {})
+    return texts
 
 
 @cache
@@ -39,15 +40,15 @@ def _in_module(name: str) -> Mapping[str, dict[str, str]]:
 
 
 def _in_class(node: ast.ClassDef) -> dict[str, str]:
-    found = {}
+    texts = {}
     for field, below in zip(node.body, node.body[1:], strict=False):
         match field, below:
             case (
                 ast.AnnAssign(target=ast.Name(id=name)) | ast.Assign(targets=[ast.Name(id=name)]),
                 ast.Expr(value=ast.Constant(value=str(text))),
             ):
-                found[name] = as_text(text)
-    return found
+                texts[name] = as_text(text)
+    return texts
 
 
 def as_text(docstring: str) -> str:

@@ -1,7 +1,8 @@
-"""Warns if release 0.2.0 loaded a scenario, but read its amounts differently.
+"""Warns if release 0.2.0 of chainsim could load a scenario, but read its amounts differently.
 
-That release knew decimals only for PKR, USD and AED, and gave every amount in a column two. It
-wrote no version into scenarios, so a scenario counts if it uses only what that release could read.
+That release knew decimals only for PKR, USD and AED, so "150 EUR" meant 150 minor units. It also
+gave two decimals to every amount in a data file's column. It wrote no version into scenarios, so
+any scenario that uses only what that release could read may stem from it.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _HEADERS: Final = {
     "account": "account( (id|name|no))?",
     "amount": f"(amount|(opening )?balance|holding|quantity|face value){_UNIT}",
 }
-"""The headers that release 0.2.0 required in a register, as lower-case words."""
+"""Patterns of the headers that release 0.2.0 required in a file of balances, in lower case."""
 
 
 class EarlierReading:
@@ -39,6 +40,7 @@ class EarlierReading:
         named = set(map(str, array_at(document, "genesis", "currencies")))
         self._codes: Final = LATER_CODES & named
         self._changed = ""
+        """Describes the first amount that was read differently; empty if there is none."""
         self.loaded = bool(named) and not Meanings.of(document).major_units
         """Whether release 0.2.0 could load everything so far, and the scenario lists currencies."""
         for path, value in _values(document, "") if self.loaded else ():
@@ -76,7 +78,9 @@ class EarlierReading:
 
     def add_register(self, headers: Mapping[str, str], *, adds_parties: bool) -> None:
         """Note whether release 0.2.0 could have loaded a balances file with these ``headers``."""
-        known = all(re.fullmatch(it, headers.get(key, "")) for key, it in _HEADERS.items())
+        known = all(
+            re.fullmatch(pattern, headers.get(key, "")) for key, pattern in _HEADERS.items()
+        )
         self.loaded &= known and not adds_parties
 
     def warning(self) -> str:
@@ -92,7 +96,7 @@ class EarlierReading:
 @cache
 def _fields() -> dict[str, str]:
     """The scenario fields of release 0.2.0, each with a pattern if it accepted fewer values."""
-    lines = (it.partition(" ") for it in data_text("fields-0.2.0.txt").splitlines())
+    lines = (line.partition(" ") for line in data_text("fields-0.2.0.txt").splitlines())
     return {path: pattern for path, _, pattern in lines}
 
 

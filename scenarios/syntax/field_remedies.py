@@ -1,4 +1,5 @@
-"""Remedies for a key in the wrong table, and for a value of the wrong shape.
+"""Gives the advice in errors about a scenario: for a key in the wrong table, or a value of the
+wrong shape.
 
 Each ``for_`` function returns the end of an error message, beginning with "; ", or else "".
 """
@@ -31,17 +32,17 @@ _SYNONYMS: Final = {
 
 
 def homes_of(root: inspect.StructType) -> Homes:
-    """The tables of each field name, outside arrays, with the outermost first."""
+    """Map each field name to the tables that have it, the outermost first. Arrays are left out."""
     homes: dict[str, list[str]] = {}
     tables = [("", root)]
     for path, table in tables:
-        if path == "expect.advisory":  # Options fill it, with keys whose home is [expect].
+        if path == "expect.advisory":  # It repeats the keys of [expect], where users write them.
             continue
         for field in table.fields:
             homes.setdefault(field.encode_name, []).append(path)
             members = getattr(field.type, "types", [field.type])
-            inner = (it for it in members if isinstance(it, inspect.StructType))
-            tables += [(join(path, field.encode_name), it) for it in inner]
+            inner = (member for member in members if isinstance(member, inspect.StructType))
+            tables += [(join(path, field.encode_name), member) for member in inner]
     return homes
 
 
@@ -51,14 +52,15 @@ def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) 
     if "" in homes.get(key, ()):
         return f"; for the top-level {key}, move the line above the first [header]{hint}"
     if key in homes:
-        return f"; {key} is a field of {' and '.join(f'[{it}]' for it in homes[key])}{hint}"
+        return f"; {key} is a field of {' and '.join(f'[{home}]' for home in homes[key])}{hint}"
     if isinstance(value, dict) and len(value.keys() & known) > 1:
         return "; remove this header, and write its keys one level up"
     return hint
 
 
 def for_kind(word: str, family: Mapping[str, type]) -> str:
-    """Name the kind in ``family`` of which ``word`` is a synonym, or the few with such a field."""
+    """Advice on an unknown ``kind``: the kind in ``family`` of which ``word`` is a synonym, or the
+    few kinds that have a field of that name."""
     word = word.lower()
     for kind in family:
         if word in _SYNONYMS.get(kind, ()):
@@ -94,7 +96,8 @@ def for_string(value: Any) -> str:
 
 
 def for_choice(choices: Collection[Any], value: Any) -> str:
-    """Name the misspelt one of the ``choices``, or the limit behind those of a coupon frequency."""
+    """Advice on a value that is none of the ``choices``, usually the one that was misspelt. Coupon
+    frequencies and the roles of regulators have advice of their own."""
     if set(choices) == set(get_args(Frequency)):
         return (
             "; give the number of coupons in a year. Periods of a number of days, such as 182, "
@@ -109,8 +112,8 @@ def unquoted(value: Any) -> bool | int | Decimal | None:
     """The number or boolean that a string would be without its quotes, if any."""
     if not isinstance(value, str):
         return None
-    if found := re.fullmatch(r"-?[0-9]{1,30}(\.[0-9]{1,30})?", value):
-        return Decimal(value) if found[1] else int(value)
+    if match := re.fullmatch(r"-?[0-9]{1,30}(\.[0-9]{1,30})?", value):
+        return Decimal(value) if match[1] else int(value)
     return {"true": True, "false": False}.get(value)
 
 

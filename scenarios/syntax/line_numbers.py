@@ -1,8 +1,8 @@
-"""Finds the line on which a path of a TOML document was written.
+"""Finds the line of a TOML text that states a value, given its path, such as ``faults[0].at``.
 
-``tomllib`` forgets where values came from. Paths are wanted only for error messages, so a
-scan of the text is enough: it follows table headers, and keys that begin a line or stand in
-an inline table, and steps over strings, comments and brackets.
+``tomllib`` forgets where values came from. Lines are needed only for error messages, so a scan of
+the text is enough: it follows table headers, and keys that begin a line or stand in an inline
+table, and steps over strings, comments and brackets.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ class _Scan:
     def __init__(self) -> None:
         self.lines: dict[str, int] = {}
         self._counts: dict[str, int] = {}
+        """Path of an array of tables -> the index of its latest ``[[header]]``."""
         self._prefix = ""
         self._stack: list[list[str | int]] = []
         """Open brackets inside a value: [path so far, index or -1 for a table]."""
@@ -53,6 +54,7 @@ class _Scan:
         self.note(path, line)
 
     def mark(self, mark: str, line: int) -> None:
+        """Consume a bracket, a brace, a comma or an equals sign."""
         if mark == "=":
             base = str(self._stack[-1][0]) if self._stack else self._prefix
             keys = [part.strip("\"'") for part in self._key.split(".")]
@@ -102,10 +104,10 @@ def key_lines(text: str) -> dict[str, int]:
     while position < len(text):
         if line_start and not scan.inside:
             stop = text.find("\n", position)
-            found = _HEADER.match(text[position : stop if stop >= 0 else len(text)])
-            if found is not None:
-                scan.header(found[1] == "[[", found[2], line)
-                position += found.end()
+            header = _HEADER.match(text[position : stop if stop >= 0 else len(text)])
+            if header is not None:
+                scan.header(header[1] == "[[", header[2], line)
+                position += header.end()
                 line_start = False
                 continue
         line_start = False

@@ -1,8 +1,9 @@
 """Amounts that are written in minor units although their asset has the name of an ISO currency.
 
-``units.parse_amount`` gives every ISO 4217 code its decimals. That doesn't apply to a series that
-is named like a currency. Nor does it apply under the first rules, where only PKR, USD and AED have
-decimals. The loader converts such amounts before it parses them, and back when it writes them.
+``units.parse_amount`` gives every ISO 4217 code its decimals, so "150 EUR" is 15,000 cents. That
+doesn't apply to a security (series) that is named like a currency. Nor does it apply under version
+1 of the ledger's rules, where only PKR, USD and AED have decimals. The loader converts such amounts
+in the parsed TOML (the *document*) before it reads them, and back when it writes them.
 """
 
 from __future__ import annotations
@@ -42,14 +43,15 @@ def minor_codes(genesis: Any) -> frozenset[str]:
 
 
 def token_decimals(genesis: Any) -> dict[str, int]:
-    """The decimal places of every token, given the ``genesis`` table of a document. An invalid
-    setting, which validation reports, counts as ``MAX_DECIMALS``, to avoid more errors."""
+    """The decimal places of every token (a currency outside ISO 4217), given a document's
+    ``genesis`` table. An invalid setting, which validation reports, counts as ``MAX_DECIMALS``, to
+    avoid further errors."""
     stated = table_at(genesis).get("decimals", {})
-    found = dict.fromkeys(map(str, array_at(genesis, "currencies")), 0)
-    found |= stated if isinstance(stated, dict) else dict.fromkeys(found, MAX_DECIMALS)
+    by_code = dict.fromkeys(map(str, array_at(genesis, "currencies")), 0)
+    by_code |= stated if isinstance(stated, dict) else dict.fromkeys(by_code, MAX_DECIMALS)
     return {
         code: places if type(places) is int and 0 <= places <= MAX_DECIMALS else MAX_DECIMALS
-        for code, places in found.items()
+        for code, places in by_code.items()
         if code not in CURRENCIES
     }
 

@@ -1,4 +1,4 @@
-"""``--set PATH=VALUE``: changes a raw document before it is checked.
+"""``--set PATH=VALUE``: changes a scenario's parsed TOML (the *document*) before it is checked.
 
 A path is made of names and indexes: ``network.loss``, ``faults[0].at``. A name with other
 characters is quoted: ``reliability.owners."A Group".mttr``. VALUE is read as TOML (``5``, ``true``,
@@ -36,7 +36,7 @@ class Setting(NamedTuple):
     """The path without needless quotes, to compare with the name of a field."""
 
 
-@lru_cache(4096)  # the rows of a study keep their settings as text
+@lru_cache(4096)  # Commands that make many runs parse the same settings again for each.
 def parse_setting(text: str) -> Setting:
     """Split a setting. ``apply`` reports one that is malformed."""
     path, _, value = (part.strip() for part in text.partition("="))
@@ -48,12 +48,12 @@ def parse_path(path: str) -> tuple[Step, ...] | None:
     steps: list[Step] = []
     position = 0
     while position < len(path):
-        found = _STEP.match(path, position)
-        if found is None:
+        match = _STEP.match(path, position)
+        if match is None:
             return None
-        name = found[1] or found[2] or found[3]
-        steps.append(name or int(found[4]))
-        position = found.end()
+        name = match[1] or match[2] or match[3]
+        steps.append(name or int(match[4]))
+        position = match.end()
     return tuple(steps) if steps and isinstance(steps[0], str) else None
 
 
@@ -83,7 +83,7 @@ def _meaning(override: str) -> tuple[tuple[Step, ...] | None, Any]:
 
 def split_values(text: str) -> list[str]:
     """Splits ``text`` at the commas outside quotes and brackets."""
-    found, depth, quote, start = [], 0, "", 0
+    values, depth, quote, start = [], 0, "", 0
     for place, letter in enumerate(text):
         if quote:
             quote = "" if letter == quote else quote
@@ -94,9 +94,9 @@ def split_values(text: str) -> list[str]:
         elif letter in "]}":
             depth -= 1
         elif letter == "," and not depth:
-            found.append(text[start:place])
+            values.append(text[start:place])
             start = place + 1
-    return [value for value in (*found, text[start:]) if value]
+    return [value for value in (*values, text[start:]) if value]
 
 
 def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[ScenarioError]:
@@ -115,8 +115,8 @@ def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[Scenari
 
 
 def undecodable(document: dict[str, Any], settings: Iterable[Setting]) -> list[ScenarioError]:
-    """The errors for overrides that have put bytes which are no text into ``document``. The name of
-    a data file may have such bytes, so the files must have been replaced by their contents."""
+    """The errors for overrides that have put undecodable bytes into ``document``. The name of a
+    data file may have such bytes, so call this after files have been replaced by their contents."""
     suspects = [setting.text for setting in settings if _SURROGATE.search(setting.text)]
     if not suspects or not _has_surrogate(document):
         return []
@@ -137,18 +137,18 @@ def _has_surrogate(value: Any) -> bool:
 
 def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
     """Set the value at a path, creating missing tables; return an error message or ""."""
-    here: Any = document
+    container: Any = document
     for step, following in zip(steps, (*steps[1:], None), strict=True):
-        problem = _step_problem(here, step)
+        problem = _step_problem(container, step)
         if problem:
             return problem
         if following is None:
-            here[step] = value
-        elif isinstance(here, dict) and step not in here:
+            container[step] = value
+        elif isinstance(container, dict) and step not in container:
             if isinstance(following, int):
                 return f"there is no {step}[{following}]: the file has no {step}"
-            here[step] = {}
-        here = here[step]
+            container[step] = {}
+        container = container[step]
     return ""
 
 

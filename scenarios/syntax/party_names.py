@@ -1,7 +1,7 @@
-"""Decides when two names mean the same party, account or security, for all readers.
+"""Decides when two names mean the same party, account or security, in scenarios and data files.
 
-Names are equal if their ``name_key`` is. Anything looser may only find something that is declared
-already, and the user must be shown the match.
+Names are equal if their ``name_key`` is. A looser match, such as "Credit SA" for "Crédit S.A.", may
+only find something that is declared already, and the user must be shown the match.
 """
 
 from __future__ import annotations
@@ -44,16 +44,16 @@ def derived_id(name: str, fallback: str = "party") -> str:
 
 
 def obscured_names(parties: Iterable[PartySpec | Party]) -> dict[str, str]:
-    """By id, the names whose derived id lost some of their letters or got a number."""
+    """Party id -> name, only where the id lost letters of the name or had a number added."""
     return {
-        it.id: " ".join(it.name.split())
-        for it in parties
-        if it.name and _is_obscured(it.name, it.id)
+        party.id: " ".join(party.name.split())
+        for party in parties
+        if party.name and _is_obscured(party.name, party.id)
     }
 
 
 def distinct_names(names: Mapping[str, str]) -> dict[str, str]:
-    """The names of parties by id, each with that id if another party has the same name."""
+    """Party id -> name, with the id appended if another party has the same name."""
     counts = Counter(map(name_key, names.values()))
     return {
         id_: f"{name} ({id_})" if counts[name_key(name)] > 1 else name
@@ -70,9 +70,11 @@ def _is_obscured(name: str, id_: str) -> bool:
 def are_alike(one: str, other: str) -> bool:
     """Whether two names differ only in accents, spaces and punctuation. The vowel and tone signs
     of other scripts are no accents, and "12-345" is like "12345" but not like "123-45"."""
-    texts = [_unaccented(name_key(it)) for it in (one, other)]
-    kept = [[c for c in it if unicodedata.category(c)[0] in "LMN"] for it in texts]
-    cuts = [{*accumulate(map(len, re.findall(r"\d+", it)))} for it in texts]
+    texts = [_unaccented(name_key(name)) for name in (one, other)]
+    # The Unicode categories of letters, marks and numbers.
+    kept = [[c for c in text if unicodedata.category(c)[0] in "LMN"] for text in texts]
+    # The positions at which groups of digits end. One name may have more of them, but no others.
+    cuts = [{*accumulate(map(len, re.findall(r"\d+", text)))} for text in texts]
     return bool(kept[0]) and kept[0] == kept[1] and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
 
 
@@ -99,7 +101,7 @@ class NameIndex:
     def alike(self, name: str) -> list[str]:
         """The ids that have this name or, if there is none, a name like it."""
         similar = self._similar.get(letters(name), ())
-        return self.equal(name) or sorted({id_ for it, id_ in similar if are_alike(name, it)})
+        return self.equal(name) or sorted({id_ for other, id_ in similar if are_alike(name, other)})
 
     def nearest(self, name: str) -> list[str]:
         """As ``alike`` or, if that finds none, the ids with the same ``letters`` in a name."""

@@ -1,5 +1,7 @@
-"""Reads a scenario that is not validated yet. A value of the wrong type counts as absent here,
-because the conversion reports it."""
+"""Reads a scenario's parsed TOML before it is validated.
+
+A value of the wrong type counts as absent here, because the later conversion to structs reports it.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,7 @@ def tables(value: Any, *path: str) -> list[Raw]:
 
 
 def expectations(document: Raw, key: str) -> list[Raw]:
-    """The entries of a list in ``expect``, advisory ones included."""
+    """The entries of the list ``key`` in ``[expect]`` and in ``[expect.advisory]``."""
     return tables(document, "expect", key) + tables(document, "expect", "advisory", key)
 
 

@@ -1,4 +1,8 @@
-"""Expands shorthands in a raw scenario: validators, ``cities``, one latency, and plain clients."""
+"""Expands the shorthands in a scenario's parsed TOML, before it is validated.
+
+They are ``validators = 7``, a list of ``cities`` for the validators, a single duration as the
+latency of all links, and the default genesis for a scenario that sends only plain requests.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ DEFAULT_NODE_CITY: Final[str] = _Default.CITY
 city, also in another process."""
 MAX_VALIDATORS: Final = 1000
 NAMED_BY_PARTY: Final = "named by its party"
-"""The key that marks such a validator, until the loader knows all parties."""
+"""The key that marks a validator that was given as a party's id, until all parties are known."""
 
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
@@ -70,20 +74,20 @@ def city_key(name: str) -> str:
 
 
 def spell_cities(document: dict[str, Any]) -> list[str]:
-    """Respell the cities of a custom latency matrix to match those of nodes and parties, and
-    return those of the nodes."""
+    """Respell the cities of a custom latency matrix as nodes and parties spell them. Return the
+    cities of the nodes."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
-    cities += [one.get("city") for path in placed for one in tables(document, *path)]
-    standbys = [table_at(one, "standby") for path in placed for one in tables(document, *path)]
-    cities[:0] = [standby.get("city") for standby in standbys]
+    cities += [table.get("city") for path in placed for table in tables(document, *path)]
+    standbys = [table_at(table, "standby") for path in placed for table in tables(document, *path)]
+    cities[:0] = [standby.get("city") for standby in standbys]  # first, as later spellings win
     cities += array_at(document, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
     for pair in tables(document, "network", "latency", "pairs"):
         for end in ("from", "to"):
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
-    nodes = [one.get("city") for path in placed[:2] for one in tables(document, *path)]
+    nodes = [node.get("city") for path in placed[:2] for node in tables(document, *path)]
     return [city for city in nodes if isinstance(city, str)]
 
 
@@ -106,9 +110,9 @@ class CityPlacement:
 
     def located(self, error: ScenarioError) -> ScenarioError:
         """Redirect an error in an expanded value to the shorthand that the file contains."""
-        found = _CITY.fullmatch(error.path)
-        if found is not None and int(found[1]) in self._placed:
-            place = int(found[1]) % len(self._cities)
+        match = _CITY.fullmatch(error.path)
+        if match is not None and int(match[1]) in self._placed:
+            place = int(match[1]) % len(self._cities)
             return msgspec.structs.replace(error, path=f"cities[{place}]")
         if error.path != "validators" or isinstance(self._given, list):
             return error

@@ -1,4 +1,5 @@
-"""Finds the remedy for a TOML syntax error, from the line on which the parser stopped."""
+"""Adds advice (a *remedy*) to a TOML syntax error, judging by the line on which the parser
+stopped."""
 
 from __future__ import annotations
 
@@ -59,23 +60,28 @@ _BY_VALUE: Final = {
 def explained(text: str, error: ValueError) -> tuple[str, int]:
     """The message, with its remedy, and the line number for an error of ``tomllib`` in ``text``."""
     lines, message = text.replace("\r\n", "\n").split("\n"), str(error)
-    found = _POSITION.search(message)
-    number, column = (int(found[1]), int(found[2])) if found else (len(lines), 0)
-    if found:
-        message = f"{message[: found.start()]}(column {column})"
+    position = _POSITION.search(message)
+    number, column = (int(position[1]), int(position[2])) if position else (len(lines), 0)
+    if position:
+        message = f"{message[: position.start()]}(column {column})"
     remedy = _remedy(message, lines[number - 1][:_MAX_LINE], column - 1)
     return f"not valid TOML: {message}; {remedy}", number
 
 
 def _remedy(message: str, line: str, index: int) -> str:
-    masked = _STRING.sub(lambda it: "" if it[0][0] == "#" else f'"{"_" * (len(it[0]) - 2)}"', line)
+    # Drop the comment and blank out the strings, so that the patterns see only the line's syntax.
+    masked = _STRING.sub(
+        lambda match: "" if match[0][0] == "#" else f'"{"_" * (len(match[0]) - 2)}"', line
+    )
     for subject, remedies in ((message, _BY_MESSAGE), (masked, _BY_LINE)):
         for pattern, remedy in remedies.items():
             if re.search(pattern, subject):
                 return remedy
-    for found in _BARE_VALUE.finditer(masked):
-        if found.start() <= index < found.end() and (value := found[0].strip()):
-            known = (it for pattern, it in _BY_VALUE.items() if re.fullmatch(pattern, value))
+    for bare in _BARE_VALUE.finditer(masked):
+        if bare.start() <= index < bare.end() and (value := bare[0].strip()):
+            known = (
+                advice for pattern, advice in _BY_VALUE.items() if re.fullmatch(pattern, value)
+            )
             return next(known, f"put the value in quotes: {quoted(value)}")
     if message.startswith("Unclosed") or "[" in masked:
         return "separate the items with commas, put text in quotes, and close each bracket"

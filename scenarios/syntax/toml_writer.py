@@ -65,12 +65,13 @@ def _plain(type_: inspect.Type, value: Any, brief: bool, money: _Rewrite | None)
 
 
 def _unit(type_: inspect.Type, value: Any) -> str | None:
+    """The name of the unit, such as "duration", in which a file writes this value, if any."""
     if isinstance(type_, inspect.UnionType) and value is not None:
         units = {_unit(t, value) for t in type_.types} - {None}
         return units.pop() if len(units) == 1 and not isinstance(value, tuple) else None
     if isinstance(type_, inspect.Metadata):
-        kept = int if isinstance(type_.type, inspect.IntType) else str
-        return (type_.extra or {}).get("unit") if isinstance(value, kept) else None
+        stored_as = int if isinstance(type_.type, inspect.IntType) else str
+        return (type_.extra or {}).get("unit") if isinstance(value, stored_as) else None
     return None
 
 

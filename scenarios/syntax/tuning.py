@@ -1,4 +1,4 @@
-"""The settings that a protocol declares as its own: ``[consensus.tuning]`` in a scenario.
+"""Reads ``[consensus.tuning]``: the settings in a scenario that a protocol declares for itself.
 
 The protocol gives them as a struct with defaults. Its field ``round_timeout_us`` is the setting
 ``round_timeout = "1s"``, and ``loss_ppm`` is ``loss = 0.05``; others are written as they are.

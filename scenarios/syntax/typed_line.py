@@ -1,4 +1,4 @@
-"""The tokeniser of typed lines: verbs and faults at the prompt, and the option ``--fault``.
+"""Splits a line that a user types into words: a command to a running network, or a ``--fault``.
 
 Strings are quoted as in TOML. A quote opens a string only where a value can begin, so the
 apostrophe in ``O'Brien`` is a letter. Nothing is split inside a string or inside brackets.
@@ -18,8 +18,8 @@ _TOKEN: Final = re.compile(rf"""{STRING}|(?P<unclosed>{_VALUE_START}["'].*)|."""
 
 
 def split_line(text: str, separators: str = " \t\n", *, is_complete: bool = True) -> list[str]:
-    """The non-empty parts of ``text``, with their quotes. Raises ``ScenarioErrors`` if the text
-    ``is_complete``, but leaves a string or a bracket open."""
+    """Split ``text`` at the ``separators`` into non-empty parts, which keep their quotes. An open
+    string or bracket raises ``ScenarioErrors``, unless ``is_complete`` is false."""
     parts, depth, is_in_string = [""], 0, False
     for token in _TOKEN.finditer(text):
         is_in_string = token["unclosed"] is not None

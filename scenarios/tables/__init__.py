@@ -1,1 +1,2 @@
-"""The parts of the schema that ``scenarios.schema`` builds on: tables, figures and meanings."""
+"""The parts on which ``scenarios.schema`` builds: a scenario's tables, the metrics that it can set
+limits on, and the differences between versions of the file format."""

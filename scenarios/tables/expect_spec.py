@@ -1,4 +1,9 @@
-"""The ``[expect]`` section: assertions about the outcome of a run."""
+"""The ``[expect]`` section of a scenario: assertions about the outcome of a run.
+
+If a user changes a scenario from the command line, as with ``--fault``, its expectations may no
+longer apply. The loader then makes them *advisory*: they are still judged, but never fail the run.
+The manual is generated from the docstrings of the fields.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +92,7 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
 
 
 class ExpectAdvisory(Table, frozen=True, kw_only=True):
-    """The keys of ``[expect]`` that a change by hand moves, with the meanings they have there."""
+    """The keys of ``[expect]`` that can be advisory, with the meanings they have there."""
 
     within: Duration | None = None
     min_height: Count | None = None
@@ -181,7 +186,8 @@ class Expect(Table, frozen=True, kw_only=True):
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
 
     def with_advisory(self) -> Expect:
-        """This table with the keys of ``advisory``. Lists are joined; else its own values win."""
+        """This table with its advisory expectations merged back in. Lists are joined; for any other
+        key, the binding value wins."""
         values = stated(self.advisory) if self.advisory else {}
         for key, value in stated(self).items():
             values[key] = values.get(key, ()) + value if key in LISTS else value

@@ -1,4 +1,9 @@
-"""The ``[explore]`` table: the faults that ``chainsim explore`` adds to a scenario."""
+"""The ``[explore]`` table: the faults that ``chainsim explore`` adds to a scenario.
+
+That command searches for failures by running the scenario with many seeds, each of which *draws*
+random faults. ``random`` and ``swarm`` are two of its strategies for drawing them. The manual is
+generated from the docstrings of the fields.
+"""
 
 from __future__ import annotations
 

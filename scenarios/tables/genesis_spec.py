@@ -1,6 +1,9 @@
-"""The schema of the ``[genesis]`` section.
+"""The fields of a scenario's ``[genesis]`` section: the market with which the ledger begins.
 
-Fields that an included genesis can supply are optional; ``genesis_merge`` merges the two.
+A scenario may *include* a genesis that ships with chainsim. Fields that it can supply are optional,
+and ``genesis_merge`` merges the two. A *series* is a bond, bill or commodity token. The ledger's
+own names of roles, such as ``sbp``, are those of Pakistan's institutions. "Schema N" is a version
+of the file format. The manual is generated from the docstrings of the fields.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-"""Parses the names and values of figures as users write them, and formats the values."""
+"""Parses the names and values of *figures* (a run's metrics) as users write them in limits, such as
+``longest outage <= 3s``, and formats the values."""
 
 from __future__ import annotations
 
@@ -25,7 +26,7 @@ def unknown_figure(text: str) -> str:
     """The error message for a text that is no figure's name or label."""
     # Other tools call the time to finality "latency", and put the percentile first.
     words = re.split("[ _]+", text.lower().replace("latency", "finality").replace("median", "p50"))
-    meant = (it.label for name, it in METRICS.items() if {*name.split("_")} == {*words})
+    meant = (metric.label for name, metric in METRICS.items() if {*name.split("_")} == {*words})
     if label := next(meant, None):
         return f"unknown figure {quoted(text)}; its name here is {quoted(label)}"
     labels = [metric.label for metric in METRICS.values()]

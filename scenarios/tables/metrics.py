@@ -1,14 +1,16 @@
-"""Declares the figures of a run, once for expectations and for every output.
+"""Declares the *figures* of a run: its metrics, such as uptime or the median time to finality.
 
-``chainsim.results.figures.formulas`` has the formula of each.
+Scenarios set limits on them by name, and all outputs take their labels from here.
+``chainsim.results.figures.formulas`` has the formula of each. A figure with ``expect.beside``
+compares the run with its *baseline*, the same run without faults.
 
 To add a figure:
 
 1. Declare it in ``METRICS``.
 2. Add its formula to ``FORMULAS`` in that module, or for money to ``MONEY_FORMULAS`` in
    ``chainsim.results.values.money.figures``. A figure of money reads a field of ``TotalHarm``,
-   ``HoldUp`` or ``Impact``, which full and screened runs compute alike. Stored runs lack a new
-   field, so its default must mean unknown.
+   ``HoldUp`` or ``Impact``, which full runs and quick estimates without consensus compute alike.
+   Saved runs lack a new field, so its default must mean unknown.
 3. Test it with values that you worked out by hand, and add a bound that can fail to
    ``tests/simulation/figures/test_gates.py``. Compute a headline figure a second way in
    ``tests/properties/recount.py``.
@@ -61,8 +63,8 @@ class Metric(NamedTuple):
     needs_baseline: bool = False
     """Whether the figure compares the run with the same run without faults."""
     per_asset: bool = False
-    """Whether this is a figure of money. It comes from the table of settlements alone, and assets
-    that no exchange rate connects each have their own value."""
+    """Whether this figure is computed from the run's settlements of money. Assets that no exchange
+    rate connects then each have their own value."""
 
     @property
     def plain_meaning(self) -> str:
@@ -516,8 +518,8 @@ LOAD_FIGURES: Final = (LOAD_THROUGHPUT, *LOAD_PERCENTILES.values())
 WHOLE_RUN_RATES: Final = (
     *("offered_rate", "sent_rate", "final_rate", "main_offered_rate", "main_final_rate"),
 )
-"""The rates that printed comparisons leave out if they have the rate served. Their periods include
-other business, or a latency, so they understate a load that was served in full."""
+"""The rates that printed comparisons leave out if they show ``load_throughput``. Their periods
+include other business, or a latency, so they understate a load that was served in full."""
 OVERNIGHT: Final = "overnight_credit"
 ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")

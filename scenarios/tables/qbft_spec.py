@@ -1,4 +1,8 @@
-"""The tables ``[consensus.qbft]`` and ``[consensus.besu]``, and the preset ``besu``."""
+"""The tables ``[consensus.qbft]`` and ``[consensus.besu]``, and the preset ``besu``.
+
+Besu is an Ethereum client that implements the consensus protocol QBFT. ``protocol = "besu"`` is a
+*preset*: the loader replaces it by chainsim's QBFT, with options that imitate Besu.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +80,7 @@ BESU_PARAMETERS: Final = {
 """The setting that each of Besu's parameters stands for."""
 
 
-def _lasts(value: Any, seconds: int) -> bool:
+def _equals_seconds(value: Any, seconds: int) -> bool:
     try:
         return parse_duration(value) == seconds * 1_000_000
     except UnitError:
@@ -84,7 +88,7 @@ def _lasts(value: Any, seconds: int) -> bool:
 
 
 def usual_spelling(protocol: str) -> str:
-    """A shipped protocol or the preset in lower case. Any other name keeps its case."""
+    """The name in lower case if it is a built-in protocol or the preset; otherwise unchanged."""
     return protocol.lower() if protocol.lower() in (*PROTOCOLS, PRESET) else protocol
 
 
@@ -125,7 +129,7 @@ def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
         if seconds is None:
             continue
         table, name = rules if ".qbft." in path else consensus, path.rpartition(".")[2]
-        if name in table and not _lasts(table[name], seconds):
+        if name in table and not _equals_seconds(table[name], seconds):
             yield ScenarioError(
                 origins.get(path, path),
                 f"conflicts with consensus.besu.{parameter} = {seconds}, which stands for the same "

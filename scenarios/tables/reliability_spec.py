@@ -1,4 +1,7 @@
-"""The ``[reliability]`` table: failure and repair times for ``chainsim seats``."""
+"""The ``[reliability]`` table: how often validators fail, and how long their repair takes.
+
+``chainsim seats`` computes a network's expected downtime from it. It adds no faults to a run.
+"""
 
 from __future__ import annotations
 
@@ -48,8 +51,8 @@ class Reliability(Table, frozen=True, kw_only=True):
     def times(self, kind: Kind, name: str) -> FailureTimes:
         """The failure and repair times of one validator, city or owner, with defaults filled in."""
         default = getattr(self, kind) or FailureTimes()
-        own = self.overrides(kind).get(name, default)
+        override = self.overrides(kind).get(name, default)
         return FailureTimes(
-            mtbf=default.mtbf if own.mtbf is None else own.mtbf,
-            mttr=default.mttr if own.mttr is None else own.mttr,
+            mtbf=default.mtbf if override.mtbf is None else override.mtbf,
+            mttr=default.mttr if override.mttr is None else override.mttr,
         )

@@ -1,4 +1,9 @@
-"""The ``[schedule]`` table: the steps of a run of the protocol alone."""
+"""The ``[schedule]`` table: a run of the consensus protocol alone, spelt out event by event.
+
+The search for protocol bugs saves a failing run in this form. There is no ledger: a *token* stands
+for a batch of requests. A Byzantine validator can forge a message (a *lie*), or run a second copy
+of itself with the same key (a *twin*).
+"""
 
 from __future__ import annotations
 
@@ -30,6 +35,7 @@ Operation = Literal[
     "below-quorum",
     "reversed",
 ]
+"""The ways to derive a forged value of a message's field from the true one."""
 
 
 class MessageName(Table, frozen=True, kw_only=True, rename={"from_": "from"}):

@@ -1,4 +1,9 @@
-"""Derives scenario tables from the settings structs of ``consensus``, and converts them back."""
+"""Derives scenario tables from the settings structs of ``consensus``, and converts them back.
+
+A setting is thus declared only once. The field ``timeout_us: int`` of a struct becomes ``timeout =
+"2s"`` in a file. A field that is annotated with ``FIXED`` can't be set there, and one with
+``OPTIONAL`` defaults to None.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +33,8 @@ def written(name: str, type_: Any) -> tuple[str, Any]:
 @cache
 def settable(settings: Any) -> dict[str, FieldInfo]:
     """The fields that a scenario can set, by their names in a file."""
-    fields = (it for it in msgspec.structs.fields(settings) if FIXED not in _marks(it))
-    return {written(it.name, it.type)[0]: it for it in fields}
+    fields = (field for field in msgspec.structs.fields(settings) if FIXED not in _marks(field))
+    return {written(field.name, field.type)[0]: field for field in fields}
 
 
 def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]]:
@@ -37,8 +42,10 @@ def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]
     of a table. A field that the table declares itself is not inserted."""
 
     def derive(table: Any) -> Any:
-        fields = [(it.name, it.type, it.default) for it in msgspec.structs.fields(table)]
-        missing = (it for name, it in settable(settings).items() if not hasattr(table, name))
+        fields = [
+            (field.name, field.type, field.default) for field in msgspec.structs.fields(table)
+        ]
+        missing = (field for name, field in settable(settings).items() if not hasattr(table, name))
         fields[place:place] = map(_table_field, missing)
         namespace = {"__doc__": table.__doc__, "__module__": table.__module__, "SETTINGS": settings}
         return msgspec.defstruct(

@@ -92,8 +92,8 @@ class Holdings(msgspec.Struct, frozen=True, kw_only=True):
     balances: Mapping[tuple[str, str, str], int]
     supply: Mapping[str, int]
     asked: set[tuple[str, str]]
-    """Collects the (kind, name) pairs in a run's questions. An unknown name can't be refused at
-    once, since a later block may create it."""
+    """Collects each (kind, name) that checks have asked about, such as ("account", "a/cash"). An
+    unknown name can't be refused at once, since a later block may create it."""
 
 
 class Block(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,4 +1,5 @@
-"""The protocol, behaviours and checks of a scenario that a user wrote, named ``module:Class``."""
+"""Lists the code of a user that a scenario names as ``module:Class``: a protocol, behaviours of
+Byzantine nodes, and checks."""
 
 from __future__ import annotations
 
@@ -11,12 +12,12 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 
 UsersCode: TypeAlias = dict[str, str]
-"""For each name, the word for what it names: protocol, behaviour or check."""
+"""Name of the code -> its kind: "protocol", "behaviour" or "check"."""
 
 
 def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
-    """The user's code in a scenario, and among the behaviours ``drawn`` by a sweep of it. The
-    protocol may be a command."""
+    """The user's code in a scenario, and among the behaviours that a random search may add to it
+    (``drawn``). A protocol may also be the command of an external program."""
     code = {}
     if scenario.consensus.protocol not in PROTOCOLS:
         code[scenario.consensus.protocol] = "protocol"

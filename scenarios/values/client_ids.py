@@ -1,4 +1,7 @@
-"""The id of a party's client: that of the party, with ``.desk`` if a server has that id too."""
+"""Names a party's *client*, the node that sends its transactions.
+
+The client has the party's id. If a validator has that id too, the client's ends in ``.desk``.
+"""
 
 from collections.abc import Collection
 

@@ -39,7 +39,7 @@ _GRAMS: Final = {
     "kilograms": Fraction(1_000),
     "tonnes": Fraction(1_000_000),
 }
-"""The weight of each unit that is one, by its plural."""
+"""The plural of each unit of weight -> its grams."""
 
 
 def unit_named(word: object) -> UnitName | None:
@@ -49,9 +49,9 @@ def unit_named(word: object) -> UnitName | None:
 
 def split_unit(text: str) -> tuple[str, str]:
     """Split "5 million bbl" into the rest and "barrels"; the second is empty without a unit."""
-    for found in _ANY_UNIT.finditer(text):
-        if found.end() == len(text):
-            return text[: found.start()].rstrip(), _plural(found[0])
+    for match in _ANY_UNIT.finditer(text):
+        if match.end() == len(text):
+            return text[: match.start()].rstrip(), _plural(match[0])
     return text, ""
 
 
@@ -61,7 +61,8 @@ def as_ounces(text: str) -> tuple[str, set[str]]:
 
 
 def size_in(own: str, other: str) -> Fraction | None:
-    """The unit ``other`` as a number of ``own``; None unless they are equal, or both weights."""
+    """How many of the unit ``own`` make one ``other``; None unless they are equal, or both
+    weights."""
     if other == own:
         return Fraction(1)
     return _GRAMS[other] / _GRAMS[own] if other in _GRAMS and own in _GRAMS else None

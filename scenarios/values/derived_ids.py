@@ -15,7 +15,7 @@ from typing import Final
 MAX_ID_LENGTH: Final = 64
 """The maximum length of an id in a transaction (``nodes.ledger.values.bodies.Name``)."""
 _DIGEST_LENGTH: Final = 8
-"""In characters of five bits each."""
+"""The length of that digest, in base-32 characters."""
 
 
 def fitted_id(name: str, suffix: str, limit: int = MAX_ID_LENGTH) -> str:

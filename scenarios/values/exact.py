@@ -21,7 +21,8 @@ EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
 
 
 def scaled_integer(number: Decimal, scale: int, finest: str) -> int:
-    """``number`` times ``scale``. Raises ``UnitError`` if it is more precise than ``finest``."""
+    """``number`` times ``scale``, as an integer. Raises ``UnitError`` if that leaves a fraction;
+    ``finest`` names the smallest step in the message, such as "a microsecond"."""
     if number.copy_abs() > _LARGEST:  # abs() would round, and overflow
         raise UnitError("the value is too large (at most 10^18)")
     try:
@@ -34,7 +35,7 @@ def number_and_unit(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[
     """The first two groups of ``pattern``. Raises ``UnitError``, which says what is ``wanted``."""
     if not isinstance(value, str):
         raise UnitError(f"expected {wanted}, as a string")
-    found = pattern.fullmatch(value.strip())
-    if found is None:
+    match = pattern.fullmatch(value.strip())
+    if match is None:
         raise UnitError(f"expected {wanted}")
-    return Decimal(found[1]), found[2]
+    return Decimal(match[1]), match[2]

@@ -1,5 +1,8 @@
 """Parses and formats amounts of currencies, tokens and series exactly, without floats.
 
+A *series* is a bond or commodity, and a *token* a currency that a scenario defines, whose decimal
+places are passed as ``decimals``. *Plain notation* is a number and an asset, like "10.50 USD".
+
 ``scenarios.loading.user_notation.notation`` rewrites dates, face values and amounts of tokens
 before they are parsed. A loaded scenario counts a token in minor units, so only code that reads or
 writes text for people passes ``decimals``.
@@ -46,13 +49,15 @@ def decimals_advice(token: str) -> str:
 
 
 WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
-"""Ounces of a metal. In a verb they count as plain notation, so that messages keep the unit."""
+"""Matches ounces of a metal, like "5 oz GOLD". Actions such as ``issue`` keep this form instead of
+plain notation, so that their messages show the unit."""
 _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
 """Matches the output of ``show_amount``, which can be parsed without decimal arithmetic."""
 
 
 def _asset_places(asset: str, decimals: Decimals) -> int:
-    """The decimal places of an amount in a file, where a series may be called "barrels"."""
+    """The decimal places of an asset in a file. Unlike ``places_of``, it never takes the asset for
+    a commodity's unit, since a series may be called "barrels"."""
     return CURRENCIES.get(asset, decimals.get(asset, 0))
 
 
@@ -76,10 +81,10 @@ def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
 def parse_face(text: str, decimals: Decimals = NO_DECIMALS) -> tuple[Amount, str] | None:
     """Parse a face value in major units, such as ``"1000.00 PHP RTB-31"``, into minor units of the
     series, and the currency. None for any other notation. Raises ``UnitError``."""
-    found = _FACE.fullmatch(text.strip())
-    if found is None or (found[2] not in CURRENCIES and found[2] not in decimals):
+    match = _FACE.fullmatch(text.strip())
+    if match is None or (match[2] not in CURRENCIES and match[2] not in decimals):
         return None
-    return Amount(parse_amount(f"{found[1]} {found[2]}", decimals).minor, found[3]), found[2]
+    return Amount(parse_amount(f"{match[1]} {match[2]}", decimals).minor, match[3]), match[2]
 
 
 def plain_words(text: str) -> list[str]:
@@ -89,8 +94,8 @@ def plain_words(text: str) -> list[str]:
 
 def with_point(text: str) -> str:
     """The asset of an amount that has a decimal point, like ``"10.00 RTB-31"``; otherwise empty."""
-    found = _MONEY.fullmatch(text.strip())
-    return found[2] if found and "." in found[1] else ""
+    match = _MONEY.fullmatch(text.strip())
+    return match[2] if match and "." in match[1] else ""
 
 
 def parse_major(text: str, series_places: Decimals) -> Amount | None:
@@ -112,8 +117,8 @@ def resolve_amount(text: str, decimals: Decimals, units: Mapping[str, str]) -> A
         amount, currency = face
         if units.get(amount.asset) in COMMODITY_UNITS:
             raise UnitError(f"{amount.asset} has no face value")
-        if (own := units.get(amount.asset, currency)) != currency:
-            raise UnitError(f"{amount.asset} is in {own}, not {currency}")
+        if (series_currency := units.get(amount.asset, currency)) != currency:
+            raise UnitError(f"{amount.asset} is in {series_currency}, not {currency}")
         return amount
     asset = text.split()[-1] if text.strip() else ""
     if asset not in units:
@@ -147,7 +152,7 @@ def as_written(text: str, decimals: Decimals) -> str:
 
 
 def _is_token(text: str, decimals: Decimals) -> bool:
-    return bool(decimals and (found := _MONEY.fullmatch(text.strip())) and found[2] in decimals)
+    return bool(decimals and (match := _MONEY.fullmatch(text.strip())) and match[2] in decimals)
 
 
 def whole_amount(number: Decimal, asset: str, places: int) -> Amount:

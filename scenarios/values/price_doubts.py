@@ -15,6 +15,7 @@ def price_doubt(value: object) -> str:
     if not re.fullmatch(r"[0-9]{1,20}(\.[0-9]+)?", str(value)):
         return ""
     price = Decimal(str(value))
+    # A price per unit is near 1, and one per 1,000 near 1,000. Anything from 2 to 300 passes.
     if not price or 2 <= price <= 300:
         return ""
     meant = price * 100 if price < 2 else price / 10

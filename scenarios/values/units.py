@@ -78,12 +78,15 @@ class Unit(msgspec.Struct, frozen=True):
     """The description, parser and formatter of one kind of quantity."""
 
     wanted: str
+    """The expected format, as errors describe it after "expected"."""
     parse: Callable[[Any], Any]
     show: Callable[[Any], Any]
 
 
 def _require_readable(shown: str) -> None:
-    """Refuse a value whose text in a saved scenario, in a finer unit, has too large a number."""
+    """Raise ``UnitError`` if ``shown``, the text that a saved scenario would have for a value,
+    could not be loaded again. It may use a finer unit than the user did, and so too large a
+    number."""
     scaled_integer(Decimal(shown.rstrip(ascii_letters + "/")), 1, "one")
 
 
@@ -96,7 +99,7 @@ def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     """Parse a duration such as ``"-1.5s"`` or ``"1h30m"`` to microseconds. Raises ``UnitError``."""
     if _is_dated(value):
         raise UnitError('expected a length of time, like "2s" or "1h30m", not a date or clock time')
-    number_and_unit(_DURATION, value, wanted)
+    number_and_unit(_DURATION, value, wanted)  # only to check the format
     parts = [
         (Decimal(number), _DURATION_US[unit or _DURATION_WORDS[word]])
         for number, word, unit in _PART.findall(value)
@@ -202,10 +205,10 @@ _HOURS_WANTED: Final = 'the clock times of the opening and the close, like "09:0
 
 def parse_hours(value: Any) -> tuple[int, int]:
     """Parse opening hours into two times after midnight, in microseconds. Raises ``UnitError``."""
-    found = _HOURS.fullmatch(value.strip()) if isinstance(value, str) else None
-    if found is None:
+    match = _HOURS.fullmatch(value.strip()) if isinstance(value, str) else None
+    if match is None:
         raise UnitError(f"expected {_HOURS_WANTED}")
-    opens, closes = (60 * int(found[group]) + int(found[group + 1]) for group in (1, 3))
+    opens, closes = (60 * int(match[group]) + int(match[group + 1]) for group in (1, 3))
     if not opens < closes <= 24 * 60:
         raise UnitError("expected a closing time after the opening time, and no later than 24:00")
     return opens * _DURATION_US["m"], closes * _DURATION_US["m"]
@@ -213,7 +216,7 @@ def parse_hours(value: Any) -> tuple[int, int]:
 
 def _canonical_hours(value: Any) -> str:
     minutes = (us // _DURATION_US["m"] for us in parse_hours(value))
-    return "-".join(f"{it // 60:02d}:{it % 60:02d}" for it in minutes)
+    return "-".join(f"{minute // 60:02d}:{minute % 60:02d}" for minute in minutes)
 
 
 _LONGEST_LATENCY_MS: Final = 60_000
@@ -356,7 +359,7 @@ def ten_thousandths(value: str | int | Decimal) -> int:
 
 
 LIFTED: Final = "none"
-"""The value with which ``restrict`` lifts a limit."""
+"""The value with which the action ``restrict`` removes a limit on a security's holders."""
 _SHARE_LIMIT_WANTED: Final = f'a share from 0% to 100%, like "20%", or "{LIFTED}"'
 
 

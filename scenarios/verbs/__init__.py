@@ -1,4 +1,5 @@
-"""Verbs state business in one line: issue, pay or freeze, and onboard, license or admit.
+"""*Verbs* are a scenario's one-line actions, such as ``{ pay = "10 USD", from = "a", to = "b" }``.
+Each is expanded into all the transactions that it needs.
 
 ``spec`` has the fields of a step. Each module of ``kinds`` declares one verb and expands it into
 transactions, as ``declaration`` describes, and ``table`` lists them. ``names`` resolves amounts and

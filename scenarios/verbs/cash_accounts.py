@@ -1,8 +1,9 @@
 """Chooses the account for the cash of a ``sell`` or an ``issue``.
 
-A verb states it with ``pay_from`` or ``proceeds_to``. Otherwise, a party's name means its usual
-account, and there is a choice only if a verb names a securities account at another custodian. The
-cash then uses the first of these that applies:
+Both are *verbs*: actions in a scenario, which the planner expands into transactions. A verb may
+state the account with ``pay_from`` or ``proceeds_to``. Otherwise, a party's name means its *usual*
+account, such as ``ann/cash``. There is a choice only if a verb names a securities account at
+another custodian (the *named* account). The cash then uses the first of these that applies:
 
 1. That account's ``cash_account``, or an account at its custodian that starts with the currency.
 2. The named account, if the plan uses it for cash: an earlier step pays the currency into it, or
@@ -12,9 +13,9 @@ cash then uses the first of these that applies:
 4. The usual account. If it can't pay for a purchase and the named one can, the run uses that
    (``chainsim.simulation.dispatch.purchases``), unless the verb expects a refusal.
 
-Rules 2 to 4 are a guess, of which ``scenarios.loading.stage4_warn.cash_guesses`` warns. **It is
-frozen.** Released files depend on each of its answers, and both earlier changes broke some of them.
-Don't refine it: a file for which it is wrong states its accounts.
+Rules 2 to 4 are a guess, of which ``scenarios.loading.stage4_warn.cash_guesses`` warns. **Don't
+change these rules:** scenario files of earlier releases depend on each of their answers. A file for
+which the guess is wrong must state its accounts.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ class CashChoice(NamedTuple):
     """The account that pays for a purchase if ``account`` can't; empty if none may."""
 
     def fallback(self, currency: str, price: int) -> Fallback | None:
-        """What the run must know to use the ``reserve``. The price is in minor units."""
+        """The details with which the run can switch to ``reserve``; None if there is no such
+        account. The price is in minor units."""
         return Fallback(self.account, self.reserve, currency, price) if self.reserve else None
 
 
@@ -68,10 +70,10 @@ class CashAccounts:
         self._surroundings: Final = surroundings
         self._names: Final = names
         self._first_credit_us: Final[dict[tuple[str, str], int]] = {}
-        """By account and asset."""
+        """(account, asset) -> when the plan first pays that asset into the account."""
         self._last_debit_us: Final[dict[tuple[str, str], int]] = {}
         self._orders: Final[dict[str, list[PlannedChange]]] = defaultdict(list)
-        """By account or firm: the orders on its freeze or its licence, in order of time."""
+        """Account or firm -> the planned changes of its freeze or licence, in order of time."""
         self.guesses: Final[list[CashGuess]] = []
         self._has_read_plan = False
         self._has_read_unordered = False
@@ -88,10 +90,12 @@ class CashAccounts:
             # Naming another account in ``from`` or ``to`` would move the securities too.
             problem = f'"{names.owner(name, side)}" has several accounts that could hold {currency}'
             raise VerbError(side, f"{problem}; name one in {CASH_FIELDS[side]}") from None
+        # `release` is set if the scenario asks to be planned as an earlier release of chainsim did
+        # it. Each of those knew fewer of the module's rules.
         if name in names.roles or names.share_custodian(name, usual) or release == "0.13.0":
             return CashChoice(usual)
-        if beside := names.cash_account_beside(name, currency):
-            return CashChoice(beside.id)
+        if provided := names.cash_account_beside(name, currency):
+            return CashChoice(provided.id)
         if release == "0.14.0":
             return CashChoice(name)
 
@@ -115,7 +119,7 @@ class CashAccounts:
         return self._names.stated_account(id_, owner, CASH_FIELDS[side]).id
 
     def _plan_selects(self, named: str, usual: str, side: Side, currency: str, at_us: int) -> bool:
-        """Whether rule 2 or rule 3 applies."""
+        """Whether rule 2 or rule 3 of the module's docstring selects the named account."""
         holding = named, currency
         if holding in self._first_credit_us and self._first_credit_us[holding] <= at_us:
             return True
@@ -137,13 +141,15 @@ class CashAccounts:
             insort(self._orders[body.account], planned, key=attrgetter("at_us"))
 
     def _read_plan(self, verb: Verb) -> None:
-        """Note the rest of the plan. That plans all verbs once more, so it waits for a need."""
+        """Note the plan's other transactions. That plans all verbs once more, so it is put off
+        until a guess needs it."""
         if not self._has_read_plan:
             self._has_read_plan = True
             for planned in self._surroundings.foreseen_steps():
                 self.note(planned)
-        # A saved test or live run has its added transactions as unordered steps. The file's own
-        # verbs were planned without them, and must be planned alike again. Typed verbs come last.
+        # A scenario that was saved from a test or a live run lists the transactions added to that
+        # run as unordered steps. The file's own verbs were planned without them, and must be
+        # planned alike again. Only verbs that were typed into the run, which come last, see them.
         if verb.typed and not self._has_read_unordered:
             self._has_read_unordered = True
             for planned in self._surroundings.unordered_steps():
@@ -181,7 +187,8 @@ class CashAccounts:
             # A fault that names no sender acts through the licensor.
             if planned.fault is not None or self._names.roles.get(planned.sender) == "pvara":
                 register.enter(planned.body)
-        # Not ``LOST_LICENCES``: a lapse would change the accounts that released scenarios use.
+        # A lapsed licence is left out, unlike in ``LOST_LICENCES``: counting it would change the
+        # accounts that scenarios of earlier releases use.
         return register.licence(custodian) in ("SUSPENDED", "REVOKED")
 
     def _orders_until(self, subject: str, at_us: int) -> list[PlannedChange]:

@@ -1,4 +1,7 @@
-"""Works out which accounts the planned moves open for an investor, and which one its name means.
+"""Follows an investor's accounts through planned *moves*, which are changes of custodian.
+
+Each move opens an account at the new custodian. A scenario may write just ``ann`` for an account,
+so the planner must know which of Ann's accounts that name means at each time.
 
 Only a move of the investor or of its current custodian changes the name, and only if the plan gives
 the new custodian a licence. Suppose that Ann has moved from Exchange A to Bank B. A later move of
@@ -20,7 +23,7 @@ class Move(NamedTuple):
 
     at_us: int
     number: int
-    """The number of moves that were planned before it. Steps without `at` share one time."""
+    """The number of moves that were planned before this one. It orders moves of equal time."""
     subject: str
     to: str
     is_typed: bool
@@ -32,7 +35,7 @@ class Custody:
     def __init__(self, investor: str, own: dict[str, str]) -> None:
         self._investor: Final = investor
         self.own: Final = own
-        """The custodian of each account that no move has opened."""
+        """Account id -> custodian, for the accounts that exist without any move."""
         self.custodians: Final = dict(own)
         """The custodian of each account: first those in ``own``, then in the order of opening."""
         self.moves: Final[list[Move]] = []
@@ -43,7 +46,7 @@ class Custody:
         self._all_custodians: Final = set(own.values())
         self._current = set(own.values())
         self._unused_ids: Final[dict[str, Iterator[str]]] = {}
-        """By custodian, for those to which the investor has moved."""
+        """Custodian to which the investor has moved -> the ids left for new accounts there."""
 
     def apply(self, move: Move) -> str:
         """Follow the next move. Return the account that it opens; empty if it opens none."""
@@ -52,8 +55,11 @@ class Custody:
         # A former custodian has only leftovers, which don't take the investor's name along.
         is_moved = move.subject == self._investor or move.subject in self._current
         is_new_home = is_moved and not self._current <= {move.to}
-        is_first = move.subject in self._all_custodians and move.to not in self._unused_ids
-        if not (is_new_home or is_first):
+        # Leftovers at a former custodian need an account at the new one too, but only one.
+        needs_first_account = (
+            move.subject in self._all_custodians and move.to not in self._unused_ids
+        )
+        if not (is_new_home or needs_first_account):
             return ""
         # Only the opening of an account changes the custodian, so a return needs another id.
         ids = self._unused_ids.get(move.to) or opening_ids(self._investor, move.to, move.to)

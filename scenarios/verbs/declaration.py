@@ -1,4 +1,10 @@
-"""Defines ``VerbKind``, which declares a verb, and the arguments of its expansion."""
+"""Defines ``VerbKind``, which declares a verb, and the arguments of its expansion.
+
+A *verb* is one action in a scenario, such as ``{ pay = "10 USD", from = "a", to = "b" }``, which
+the planner *expands* into transactions. Each module in ``scenarios.verbs.kinds`` declares one. The
+*prompt* is the input line at which users type verbs into a running network. A verb's *reference* is
+its idempotency key, and a *repetition* is a later verb with the same key.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +30,8 @@ Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR
 """The kind of a verb's argument, as the prompt's help names it. ``PARTY`` includes accounts."""
 
 _RESOLVED_FIELDS: Final = ("from_", "to", "for_", "pay_from", "proceeds_to", "by", "reference")
-"""The fields that have several spellings, or that select the verb which a repetition repeats."""
+"""The fields that are not compared literally between a verb and its repetition: those that have
+several spellings, and those that identify the earlier verb."""
 
 
 class Planning(NamedTuple):
@@ -42,7 +49,7 @@ class Request(NamedTuple):
 
     verb: Verb
     id: str
-    """Unique within the run, for the auction, offer or trade that the verb opens."""
+    """The id of the auction, offer or trade that the verb opens; unique within the run."""
     at_us: int
 
 
@@ -55,25 +62,26 @@ class Sent(NamedTuple):
 
 
 class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
-    """Declares a verb for the planner, the prompt, the summary and the reference.
+    """Declares a verb for the planner, the prompt, the summary and the manual.
 
     Its key and any fields of its own are declared in ``Verb``, in ``scenarios/verbs/spec.py``.
     """
 
     name: str
-    """Its key in a step, which is also a field of ``Verb``."""
+    """The verb's key in a scenario, such as "pay", which is also a field of ``Verb``."""
     noun: str
     """The noun for the verb in summaries, such as "payment"."""
     subject: Subject
     required: tuple[str, ...]
-    """The fields of ``Verb`` that it needs."""
+    """The fields of ``Verb`` that this verb needs."""
     optional: tuple[str, ...]
-    """The fields that it may have, apart from those that all verbs have."""
+    """The fields that this verb may have, apart from those that all verbs have."""
     example: str
     """The words after the verb in the prompt's example, in which ``{amount}``, ``{goods}``,
-    ``{stock}``, ``{payer}`` and ``{payee}`` are filled in. Empty if those can't make one."""
+    ``{stock}``, ``{payer}`` and ``{payee}`` are filled in. Empty if the verb has no example."""
     transactions: tuple[Sent, ...]
-    """For the reference. A chain starts under rules that have them all."""
+    """The transactions from which the manual derives who may use the verb. A scenario with the verb
+    starts under a version of the ledger's rules that has them all."""
     owner: Callable[[Planning, Verb], str]
     """Finds the party in whose name the verb acts, and to which its reference belongs."""
     parts: Callable[[Planning, Request], list[Part]]
@@ -81,8 +89,8 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     is_governance: bool = False
     """Whether it changes parties, custodians, licences or seats."""
     settlements: tuple[str, ...] = ()
-    """The kinds of settlement that a summary calls by this noun, if only verbs made them. Each
-    kind has one verb at most, so a variant of ``pay`` states none, and counts as a payment."""
+    """The kinds of settlement, such as "transfer", that a summary calls by ``noun`` if only verbs
+    made them. At most one verb lists each kind, so a variant of ``pay`` lists none."""
     as_placeholder: str = ""
     """The placeholder for the value of ``as`` in the prompt's help, such as "ROLE"."""
     changes: Literal["", "limits", "trading", "stock"] = ""
@@ -101,6 +109,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def rules_needed(self) -> int:
+        """The first version of the ledger's rules that has all of the verb's transactions."""
         return max(sent.body.SINCE for sent in self.transactions)
 
     @property
@@ -133,7 +142,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
         return [tx.TYPES[sent.body] in tx.TRANSFERS for sent in self.transactions] == [True]
 
     def oldest_rules_for(self, verb: Verb) -> int:
-        """``oldest_rules``, or the later version that one of a verb's limits needs."""
+        """``oldest_rules``, or the later version that a limit on holders in ``verb`` needs."""
         return max([self.oldest_rules, *(LIMITS_BY_NAME[name].since for name in verb.limits)])
 
     def check_fields(self, verb: Verb) -> None:
@@ -149,7 +158,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
                 expected = "; expected a party or account" if key in ("from", "to") else ""
                 raise VerbError(key, f"`{key}` is missing{expected}")
             if is_given and field not in self.fields:
-                known = ", ".join(own.rstrip("_") for own in self.fields)
+                known = ", ".join(name.rstrip("_") for name in self.fields)
                 problem = f"{self.name} takes no `{key}`, only {known}"
                 if (self.name, key) == ("freeze", "for"):
                     problem += "; end it with a later `unfreeze`"
@@ -157,10 +166,11 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def giver(planning: Planning, verb: Verb) -> str:
-    """The owner of a verb that has ``from``."""
+    """The party that gives the amount in ``from``. It serves as ``VerbKind.owner``."""
     return planning.names.owner(str(verb.from_), "from")
 
 
 def stated_actor(planning: Planning, verb: Verb) -> str:
-    """The owner of a verb of governance. It needs none without ``by``, as it has no reference."""
+    """The party in ``by``, or "". It serves as ``VerbKind.owner`` for governance verbs, which have
+    no reference and so need no owner."""
     return verb.by or ""

@@ -1,4 +1,10 @@
-"""Foresees the parties, licences and seats that a verb of governance will find.
+"""Predicts the parties, licences and validators that a governance verb will find on the ledger.
+
+*Verbs* are the actions in a scenario. Governance verbs, such as ``onboard``, ``license`` and
+``admit``, change who takes part; the *register* is the state that they change. A verb's *subject*
+is the party that it is about, a *seat* is a place in the validator set, and a *stage* is one of the
+verb's transactions. Ledger roles: ``sbp`` is the central bank, ``pvara`` the licensor, ``dealer`` a
+bank and ``vasp`` an exchange.
 
 The planner can't know which earlier verbs will fail. So a verb gets every stage that its subject
 may lack, and every co-signer that may have a seat. When a stage is due, ``is_needless`` decides
@@ -29,7 +35,8 @@ from scenarios.verbs.surroundings import Surroundings
 
 
 class Governance:
-    """Follows the planned changes of who takes part, and builds what their verbs share."""
+    """Tracks the planned changes of the register, and builds the transactions that several
+    governance verbs have in common."""
 
     def __init__(self, surroundings: Surroundings, names: Names) -> None:
         self._surroundings: Final = surroundings
@@ -67,7 +74,7 @@ class Governance:
             if is_bank or self._predict(at_us).licence(move.to) == "LICENSED":
                 self._names.add_move(move)
             return
-        # A newcomer may fail only after the vote, and then has its seat all the same.
+        # An `admit` may miss its deadline after the vote, and the node then has its seat anyway.
         may_succeed = verb.expect_code in (None, "", OK, ANY_CODE, E_DEADLINE)
         if verb.admit and verb.admit in self._predict(at_us).members:
             may_succeed = False
@@ -79,6 +86,7 @@ class Governance:
                 self.note(PlannedChange(at_us, part.sender, part.body, f"`{verb}`"))
 
     def _predict(self, at_us: int) -> Register:
+        """The register at ``at_us``, if all changes that are planned until then succeed."""
         register = Register.of(self._surroundings.genesis)
         for change in self.changes:
             if change.at_us <= at_us:
@@ -92,7 +100,7 @@ class Governance:
             self.party(verb.by, "by")
 
     def party(self, name: str, field: str) -> str:
-        """Return a name that must be a party's."""
+        """Return ``name``. Raises ``VerbError`` if it is an account's id, or unknown."""
         if (owner := self._names.owner(name, field)) != name:
             raise VerbError(field, f"expected a party, but {name} is an account of {owner}")
         return name
@@ -110,7 +118,8 @@ class Governance:
     # Parties
 
     def registration(self, verb: Verb, role: Role, sender: str | None) -> Part:
-        """Registers the subject; without a ``sender``, the licensor does."""
+        """The transaction that registers the verb's subject as a party. Without a ``sender``, the
+        licensor sends it, or else the central bank."""
         names, surroundings, id_ = self._names, self._surroundings, verb.subject
         is_taken = names.is_taken(id_) or id_ in (*surroundings.topology.nodes, *SELECTOR_WORDS)
         if is_taken and id_ not in names.roles:
@@ -119,9 +128,12 @@ class Governance:
             sender = names.with_role("pvara" if "pvara" in names.roles.values() else "sbp")
         cosigners: tuple[str, ...] = ()
         genesis = surroundings.genesis
+        # Under this rule, one authority can't register such a party alone.
         if genesis.rules.joint_admission and is_admitted_jointly(genesis, role):
             others = set(AUTHORITIES) - {names.roles[sender]}
-            cosigners = (next(party for party, own in names.roles.items() if own in others),)
+            cosigners = (
+                next(party for party, its_role in names.roles.items() if its_role in others),
+            )
         body = tx.PartyRegister(
             id=id_,
             role=role,
@@ -152,8 +164,8 @@ class Governance:
         return self._predict(at_us - 1).rules_version
 
     def upgrade(self, version: int, party: str, at_us: int) -> Part:
-        """The upgrade that a party needs, with every co-signer that may have a seat. The party
-        proposes it if it is a validator."""
+        """The transaction that upgrades the ledger's rules to ``version``, with every co-signer
+        that may have a seat. ``party`` proposes it if it is a validator."""
         register = self._predict(at_us)
         proposer = party if party in register.members else register.members[0]
         return Part(proposer, tx.RulesUpgrade(version=version), tuple(register.keys_used))
@@ -161,14 +173,16 @@ class Governance:
     # Seats
 
     def seats_at(self, verb: Verb, at_us: int) -> Register:
-        """The register that a change of seats will find."""
+        """The register that an ``admit`` or ``expel`` at ``at_us`` will find. Raises ``VerbError``
+        if the protocol can't change its validators."""
         if self._surroundings.topology.has_fixed_validators:
             problem = "this protocol has a fixed set of validators"
             raise VerbError(verb.kind, f"{problem}; choose pbft or qbft, or remove the verb")
         return self._predict(at_us)
 
     def vote(self, verb: Verb, action: Literal["add", "remove"], register: Register) -> Part:
-        """The change of the subject's seat, with every co-signer that may have one."""
+        """The transaction that adds or removes the verb's subject as a validator. Its co-signers
+        are all other nodes that may have a seat by then."""
         node = verb.subject
         body = register.seat_change(action, node, self._surroundings.keys)
         cosigners = tuple(id_ for id_ in register.keys_used if id_ != node)
@@ -183,6 +197,8 @@ def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: b
     """
     if is_last and not is_begun:
         return False
+    # `revoke` plans a lapse (of a preliminary no-objection certificate, NOC), a suspension and a
+    # revocation. The licence's actual state decides which of them apply.
     match body:
         case tx.LicenceSet(state="LAPSED"):
             return register.licence(body.party) != "NOC_GRANTED"

@@ -1,4 +1,13 @@
-"""Expands the verb ``issue``: into a mint, an auction with one bid, or an offer with one order."""
+"""Expands the verb ``issue``: into a mint, an auction with one bid, or an offer with one order.
+
+A *verb* is one action in a scenario, here ``{ issue = "1000 USD BOND", to = "alice" }``, and its
+*parts* are the transactions that carry it out. Cash and commodities are minted. A commodity may
+first need the vault's *attestation* of its reserves, and a *fixing* (the day's official price).
+Debt is sold, in an auction or in an *offer* at a fixed price.
+
+Ledger roles: ``sbp`` is the central bank, ``dealer`` a bank and ``vasp`` an exchange. Names that
+end in ``_e4`` are in ten-thousandths.
+"""
 
 from __future__ import annotations
 
@@ -50,11 +59,11 @@ class Issues:
         self.reports: Final = reports
         self._notes: Final = notes
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
-        """By commodity series: the time and the weight of each issue so far."""
+        """Commodity series -> the time and the weight of each issue so far."""
         self._prices: Final[dict[tuple[str, int], Decimal]] = {}
         """The price that verbs give to each commodity on each business day."""
         self._fixed_us: Final[dict[tuple[str, int], int]] = {}
-        """When the first ordered verb fixes each of those prices."""
+        """(commodity, day) -> when the first verb without ``wait = false`` fixes that price."""
 
     def foresee(self, verbs: Iterable[Verb]) -> None:
         """Make attestations cover the metal of verbs that begin earlier, but are planned later."""
@@ -104,7 +113,8 @@ class Issues:
         return [replace(first, at_us=at_us), *rest]
 
     def _sender(self, verb: Verb, series: Series) -> str:
-        """The sender of an issue. The central bank co-signs it, so it acts through the issuer."""
+        """The sender of an issue. The central bank co-signs issues, so if it is the acting party,
+        the series' issuer sends in its place."""
         party = self.issuer(verb)
         is_agent = party == self._names.with_role("sbp")
         return self._names.owner(series.issuer_account, "") if is_agent else party
@@ -112,6 +122,7 @@ class Issues:
     # Commodities
 
     def _mint(self, verb: Verb, goods: tx.Money, account: Account, at_us: int) -> list[Part]:
+        """The mint of a commodity, after the proof of reserves and the fixing that it needs."""
         series = self._names.series[goods.asset]
         if verb.rate is not None:
             raise VerbError("rate", f"{series.id} bears no interest; remove rate")
@@ -134,7 +145,8 @@ class Issues:
         return [Part(vault, attestation), *fixing, mint]
 
     def _fixing(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
-        """The fixing by which the programme cap values a commodity, if the verb must send one."""
+        """The transaction that fixes the day's price of a commodity, if the verb must send one. The
+        ledger needs that price to check a mint against the cap on the value of all issues."""
         day = self._surroundings.today(at_us)
         key, date = (series.metal, day), self._days.date_of(day)
         price = verb.price
@@ -162,8 +174,8 @@ class Issues:
     # Debt
 
     def _is_auctioned(self, verb: Verb, series: Series, account: Account) -> bool:
-        """Whether debt is issued by an auction. That takes a rate, and settles at once even under
-        rules without direct offers, but only a bank can bid in it."""
+        """Whether debt is issued by an auction instead of an offer. Only an auction accepts a rate,
+        or settles at once under rules that lack ``direct_offers``. But only a bank can bid."""
         rules = self._surroundings.genesis.rules
         is_bank = self._names.roles[account.owner] == "dealer"
         if not (is_bank and rules.settlement_days) or series.sealed:
@@ -174,6 +186,7 @@ class Issues:
     def _auction(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[Part]:
+        """An auction with the buyer as its only bidder: open, bid, close, allot and settle."""
         names = self._names
         series, size, agent = names.series[face.asset], face.amount, names.with_role("sbp")
         if (sender := self._sender(verb, series)) != names.owner(series.issuer_account, ""):
@@ -225,6 +238,7 @@ class Issues:
     def _offer(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[Part]:
+        """An offer with the buyer's one order: open, subscribe, close and settle."""
         names = self._names
         series, agent = names.series[face.asset], names.with_role("sbp")
         rules = self._surroundings.genesis.rules
@@ -270,8 +284,9 @@ class Issues:
         ]
 
     def _distributors(self, account: Account) -> tuple[str, ...]:
-        """The firms to which the offer for an account is restricted. If the ledger takes no orders
-        through its firm, the offer names none, so that the order's refusal gives the reason."""
+        """The firms through which the offer takes orders: the custodian of the buyer's account. If
+        the ledger takes no orders through that firm, the offer names none, so that the refusal of
+        the order gives the reason."""
         roles = (
             ("vasp", "dealer") if self._surroundings.genesis.rules.banks_subscribe else ("vasp",)
         )
@@ -279,7 +294,7 @@ class Issues:
         return tuple(firm for firm in keepers if self._names.roles.get(firm) in roles)
 
     def _next_day(self, account: Account, at_us: int) -> tuple[int, datetime.date]:
-        """When an offer settles under rules that have no direct offers."""
+        """The time and date at which an offer settles if it must wait for the next business day."""
         tomorrow = self._days.number_at(at_us) + 1
         settles_us = self._surroundings.ready_us(tomorrow)
         if not self._surroundings.opens(tomorrow):
@@ -306,6 +321,7 @@ class Issues:
 
 
 def _in_e4(value: Decimal, field: str, above: int, at_most: int) -> int:
+    """Convert a value to ten-thousandths. Raises ``VerbError`` if it is out of range."""
     try:
         value_e4 = ten_thousandths(value)
     except UnitError as error:

@@ -1,4 +1,10 @@
-"""Resolves the amounts, parties and accounts that a verb names."""
+"""Resolves the amounts, parties and accounts that a verb names.
+
+A *verb* is one action in a scenario, such as ``{ pay = "10 USD", from = "ann", to = "bob" }``. The
+ledger needs account ids and minor units, so ``Names`` turns ``ann`` into ``ann/cash`` and "10 USD"
+into 1,000 cents. A party's name stands for its *usual* account for the asset. A *move* (an
+investor's change of custodian) makes it stand for the new account.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +43,10 @@ class UnknownName(VerbError):
 
 
 class Names:
-    """The names of a genesis, and those that are added later. Only a ``move`` changes what a name
-    means. Methods raise ``VerbError`` for the given ``field`` of the verb."""
+    """The parties, accounts and assets of the genesis, and those that the plan adds later.
+
+    Methods that take a ``field`` raise ``VerbError`` for that field of the verb.
+    """
 
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
@@ -51,14 +59,18 @@ class Names:
         """The ids of all accounts that exist or are planned, even if no verb can name them."""
         self._funded: Final = {(balance.account, balance.asset) for balance in genesis.balances}
         self._owned: Final[dict[str, list[str]]] = {party: [] for party in self.roles}
+        """Party -> the accounts that its name may stand for."""
         for account in genesis.accounts:
             self._owned[account.owner].append(account.id)
         tokens = (code for code in genesis.currencies if code not in CURRENCIES)
         self.tokens: Final = dict.fromkeys(tokens, 0) | dict(genesis.decimals)
+        """Currency -> its decimals, for currencies that chainsim doesn't know or that state
+        them."""
         self.units: Final = {
             id_: commodity_unit(series.metal, series.unit) or series.currency
             for id_, series in self.series.items()
         }
+        """Series -> the unit of its amounts: a weight, or the currency of its face value."""
         self.joins_us: Final[dict[str, int]] = {}
         """For each party outside genesis, the planned time of its first registration."""
         self.keyless: Final[set[str]] = set()
@@ -66,16 +78,16 @@ class Names:
         self._new_accounts: Final[dict[str, list[str]]] = {}
         """For each account outside genesis, the parties that are planned to open it."""
         self._early_accounts: Final[dict[str, list[tuple[str, str]]]] = {}
-        """By owner: the ids and openers of the accounts that were planned before it was known."""
+        """Owner -> (id, opener) of each account that was planned before that owner was known."""
         self._all_accounts: Final[dict[str, list[str]]] = defaultdict(list)
-        """By owner: its accounts, except those that moves open."""
+        """Owner -> its accounts, except those that moves open."""
         for account in genesis.accounts:
             self._all_accounts[account.owner].append(account.id)
         self._moves: Final[dict[str, list[Move]]] = defaultdict(list)
-        """By investor: its own moves, in order of time. Those of firms have the empty key."""
+        """Investor -> its moves, in order of time. Moves of a firm's customers have the key ""."""
         self.move_count = 0
         self._custodies: Final[dict[str, Custody]] = {}
-        """By investor: the last answer of ``custody``."""
+        """Investor -> the last result of ``custody``, as a cache."""
         self.at_us = 0
         """The time for which an investor's name is resolved."""
 
@@ -137,13 +149,13 @@ class Names:
         return self.custody(party, self.moves(party, at_us)).home if self._moves else ""
 
     def custody(self, party: str, moves: list[Move]) -> Custody:
-        """An investor's accounts after some moves. The next question may change the result."""
+        """An investor's accounts after some moves. The next call may mutate the returned object."""
         if self.roles.get(party) != "investor":
             return Custody(party, {})
         own = {id_: min(self.custodians_of(id_)) for id_ in self._all_accounts[party]}
         custody = self._custodies.get(party)
-        # Most questions only add moves to the last one. But workloads may plan moves out of order,
-        # and then they are replayed.
+        # Most calls only add moves to those of the last call. But workloads may plan moves out of
+        # order, and then all are replayed.
         if custody is None or custody.own != own or custody.moves != moves[: len(custody.moves)]:
             custody = self._custodies[party] = Custody(party, own)
         for move in moves[len(custody.moves) :]:
@@ -240,9 +252,9 @@ class Names:
 
     def stated_account(self, id_: str, owner: str, field: str) -> Account:
         """The account with this id, which must belong to ``owner``. A party's name won't do."""
-        own = [*self._all_accounts[owner]]
-        own += self.custody(owner, self.moves(owner, self.at_us)).custodians
-        if id_ in own:
+        owned = [*self._all_accounts[owner]]
+        owned += self.custody(owner, self.moves(owner, self.at_us)).custodians
+        if id_ in owned:
             return self._accounts[id_]
         if id_ in self.roles:
             problem = f"{quoted(id_)} is a party"
@@ -252,7 +264,7 @@ class Names:
             problem = f"{quoted(id_)} is opened only by a later move"
         else:
             problem = f"{quoted(id_)} belongs to {self._accounts[id_].owner}"
-        known = listed(dict.fromkeys(own))
+        known = listed(dict.fromkeys(owned))
         raise VerbError(field, f"{problem}; name one of the accounts of {owner}: {known}")
 
     def usual_cash_account(self, name: str, currency: str, field: str) -> Account:
@@ -261,7 +273,8 @@ class Names:
         return self.account(name if is_funded else self.owner(name, field), currency, field)
 
     def cash_account_beside(self, name: str, currency: str) -> Account | None:
-        """The account that genesis provides for the cash of the account ``name``, if any."""
+        """The account that the genesis provides for the cash of the securities account ``name``:
+        its stated ``cash_account``, or one at the same custodian that starts with the currency."""
         named = self._accounts[name]
         if named.cash_account:
             return self._accounts[named.cash_account]
@@ -280,14 +293,15 @@ class Names:
 
     def with_role(self, role: str) -> str:
         """The first party with a ledger role."""
-        for party, own in self.roles.items():
-            if own == role:
+        for party, party_role in self.roles.items():
+            if party_role == role:
                 return party
         needed = f'a party with role = "{plain_role(role)}"'
         raise VerbError("", f"this verb needs {needed}; add one to genesis.parties")
 
     def payment(self, verb: Verb, body: type[Payment]) -> tuple[str, Payment]:
-        """The sender and the body of a verb that moves its subject from ``from`` to ``to``."""
+        """The sender and the transaction of a verb that transfers its amount from ``from`` to
+        ``to``. ``body`` is the class of that transaction."""
         money = self.money(verb.subject, verb.kind)
         source = self.account(str(verb.from_), money.asset, "from", TYPES[body])
         target = self.account(str(verb.to), money.asset, "to")

@@ -1,4 +1,10 @@
-"""Judges from a verb's receipts whether its business happened, and what a failure has left."""
+"""Judges from a verb's receipts whether its business happened, and what a failure has left.
+
+A *verb* is one action in a scenario, which may take several transactions: a sale is proposed,
+accepted and settled. A *receipt* is the ledger's result of one of them. If a verb fails half-way,
+its *clean-up* transactions try to undo it, and what stays on the ledger is its *remainder*. A
+delivery of new debt *lapses* if the settlement succeeds but leaves that buyer out.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +47,7 @@ _LEAVES: Final = {
     ("offer", "opens"): Remainder.OPEN_OFFER,
     ("order", "opens"): Remainder.RESERVED_ORDER,
 }
-"""The remainder once a step of a deal has succeeded."""
+"""(kind of deal, effect of a successful transaction) -> what that leaves on the ledger."""
 
 
 class Stop(msgspec.Struct, frozen=True):
@@ -66,7 +72,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     awaits_unpause: bool = False
     """Whether the remainder is cleaned up once the ledger's pause ends."""
     seat: Seat | None = None
-    """What ``admit``, ``expel`` or ``revoke`` did to the seat; None until that is in force."""
+    """The effect of ``admit``, ``expel`` or ``revoke`` on the party's place in the validator set;
+    None until that is in force."""
     delivered: int | None = None
     """The minor units that the buyer got, if other orders took a share of an issue."""
     leftovers: tuple[Leftover, ...] = ()
@@ -112,8 +119,8 @@ def judge(
         return VerbOutcome(OK, position, receipts[position])
     remainder = _remainder([*filter(None, receipts), *clean_up])
     is_paused = bool(remainder and clean_up and clean_up[-1].code == E_PAUSED)
-    # The transaction that was given up may still have got a result afterwards. Only in a move can
-    # another one have been refused before it.
+    # The transaction that was given up may still have got a result afterwards. Only in a `move`,
+    # whose customers proceed independently, can another one have been refused before it.
     if stop and not (code and position < stop.position):
         refused = receipts[stop.position]
         if stop.code == E_DEADLINE and refused and refuses_sale(refused.type, refused.code):
@@ -129,14 +136,15 @@ def judge(
 
 
 def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
-    """Complete the outcome of a verb whose receipt only promises a change of seats."""
-    if not outcome.ok:  # Only a candidate that has failed has a word on its seat.
+    """Complete the outcome of a verb that changes the validator set. Its receipt only promises the
+    change; ``seat`` says what came of it."""
+    if not outcome.ok:  # A failed verb keeps its code.
         return replace(outcome, seat=seat)
     if seat == "unused":
         return VerbOutcome(E_DEADLINE, outcome.position, seat=seat)
     if seat == "lost" and verb.admit:
         return VerbOutcome(E_STATE, outcome.position, seat=seat)
-    if seat is None and (verb.admit or verb.expel):
+    if seat is None and (verb.admit or verb.expel):  # The change is not yet in force.
         return replace(outcome, code="")
     return replace(outcome, seat=seat)
 
@@ -147,8 +155,8 @@ def with_changes(
     receipts: Sequence[Receipt | None],
     operations: Sequence[bytes],
 ) -> VerbOutcome:
-    """Complete the outcome of a failed verb, given the receipt and the bytes of its transactions.
-    A move has its ``leftovers`` instead."""
+    """Add to a failed verb's outcome the changes of parties and licences that it did make.
+    ``operations`` are its encoded transactions. A ``move`` reports ``leftovers`` instead."""
     if outcome.code in ("", OK) or verb.move:
         return outcome
     changes = []
@@ -156,14 +164,15 @@ def with_changes(
         if receipt is None or receipt.code != OK or receipt.type not in REGISTERED_TYPES:
             continue
         body = decode_body(operation)
-        if body is not None and not isinstance(body, ValidatorUpdate):  # which ``seat`` tells
+        if body is not None and not isinstance(body, ValidatorUpdate):  # ``seat`` reports those.
             changes.append(body)
     return replace(outcome, changes=tuple(changes))
 
 
 def is_harmless(type_: str, code: str) -> bool:
-    """Whether a verb goes on after a refusal: the day of its price has one already, or is over.
-    The ledger then values the mint at its latest price, or refuses it if a cap needs one."""
+    """Whether a verb goes on after this refusal. It does if a commodity's price was refused because
+    the day has one already, or is over. The ledger then values the mint at its latest price, or
+    refuses it if a cap needs a price."""
     return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
 
 
@@ -179,6 +188,8 @@ def shows_trade_ended(type_: str, code: str) -> bool:
 
 
 def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
+    """A receipt's code as it counts for the verb; empty if there is no result yet. A successful
+    settlement counts as a failure if it didn't deliver the whole ``purchase``."""
     if receipt is None:
         return ""
     if receipt.code != OK or receipt.type not in MAY_LAPSE or purchase is None:

@@ -1,4 +1,9 @@
-"""A transaction of a verb, and the transactions that several verbs build alike."""
+"""Defines ``Part``, one transaction of a verb, and builds the parts that several verbs share.
+
+A *verb* is one action in a scenario, such as ``{ freeze = "bob" }``; its *subject* is the value
+after its name. Ledger roles: ``sbp`` is the central bank, ``pvara`` the licensor of exchanges, and
+``mof`` the ministry of finance.
+"""
 
 from __future__ import annotations
 
@@ -29,17 +34,18 @@ class Part(msgspec.Struct, frozen=True):
     body: tx.AnyBody
     cosigners: tuple[str, ...] = ()
     at_us: int = 0
-    """The earliest time for the transaction, until the planner has given it its own."""
+    """The earliest time for the transaction. The planner replaces it by the planned time."""
     undo: tuple[Part, ...] = ()
-    """The clean-up, if this is the last transaction of its verb that succeeds."""
+    """The transactions that clean up if the verb fails after this one has succeeded."""
     need: Need | None = None
     """The funds that the transaction takes, where its body doesn't state them as a debit."""
     reference: str = ""
     lane: Lane | None = None
+    """In a change of custodian: the customer's share to which the transaction belongs."""
     priced_on: datetime.date | None = None
-    """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
+    """The business day for which a trade's proposal was priced, if coupons depend on it."""
     fallback: Fallback | None = None
-    """For the transaction that names a buyer's cash account, if the run may use another."""
+    """A second account that may pay, if the transaction names a buyer's cash account."""
 
 
 def travel_hash(travel_data: str) -> bytes:
@@ -68,7 +74,7 @@ def trading_order(names: Names, verb: Verb, order: type[tx.SeriesHalt | tx.Serie
     """The order of a ``halt`` or a ``resume``, which an authority of another role co-signs."""
     body, sender = order(series=named_series(names, verb).id), authority(names, verb)
     others = [role for role in _AUTHORITIES if role != names.roles[sender]]
-    # If the market has none of them, ``with_role`` asks for the first.
+    # If the market has no party with any of these roles, ``with_role`` raises for the first.
     role = next((role for role in others if role in names.roles.values()), others[0])
     return Part(sender, body, (names.with_role(role),))
 

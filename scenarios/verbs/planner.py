@@ -1,17 +1,26 @@
-"""Gives the transactions of verbs their times, their references and their order.
+"""Expands each verb of a scenario into transactions, and gives them their times and order.
 
-Verbs keep their order by three rules:
+A *verb* is one action, such as ``{ pay = "10 USD", from = "alice", to = "bob" }``. Its module in
+``scenarios.verbs.kinds`` builds its transactions (*parts*): one for a payment, three for a sale.
+The planner adds what depends on other verbs: an id, a time for each part, and whether the verb
+repeats an earlier one with the same *reference* (idempotency key). It sends nothing. In the run,
+the *dispatcher* hands each part to its sender's client.
+
+Consensus may order concurrent requests in any way, so Bob could spend Alice's payment before it
+arrives. The dispatcher therefore holds a verb back by these rules:
 
 - A verb without ``at``, or with ``wait = true``, is *strict*. It keeps its order with every verb
-  that shares a party, even during an absence. Issues of one commodity always keep theirs.
-- Two verbs with ``at`` follow the plan's order, which goes on past an absent party.
-- A verb with ``wait = false`` waits for no other verb.
+  that shares a party, even while a fault keeps that party from sending. Issues of one commodity
+  always keep their order.
+- Two verbs with ``at`` follow the order of their planned times, but don't wait for a party that
+  can't send.
+- A verb with ``wait = false`` waits for no other verb. All others are called *ordered*.
 
 For these rules, a ``restrict``, ``halt``, ``resume`` or ``attest`` shares a party with every verb
-that moves its series.
+that moves its series (a bond, a bill or a commodity token).
 
 Under each rule, a verb also waits for the onboarding and licensing of its parties, and changes of
-one licence or of the seats keep their order (``chainsim.simulation.dispatch.verb_order``).
+one licence or of the validator set keep their order (``chainsim.simulation.dispatch.verb_order``).
 """
 
 from __future__ import annotations
@@ -55,7 +64,7 @@ class Planner:
         """When a first verb without a time begins."""
         self.names: Final = Names(surroundings.genesis, surroundings.series)
         self.notes: Final[list[tuple[Verb, str]]] = []
-        """The choices that the author of a verb may not expect."""
+        """Messages for a verb's author about choices of the planner that may come as a surprise."""
         self.cash_accounts: Final = CashAccounts(surroundings, self.names)
         self.governance: Final = Governance(surroundings, self.names)
         self.reports: Final = Reports(surroundings, self.names, self.governance)
@@ -66,19 +75,25 @@ class Planner:
             surroundings, self.names, self.cash_accounts, self._issues, self.governance
         )
         self._foreseen: Final[list[Verb]] = []
-        """The timed governance verbs of later workloads that are still ahead, the latest first."""
+        """Governance verbs (changes of parties, licences or validators) that ``foresee`` has
+        announced and planning has not reached yet. The latest comes first."""
         self._counts: Final[Counter[str]] = Counter()
+        """Name of a verb -> how many have been planned. It numbers ids such as ``pay-3``."""
         self._postponed_us = 0
         """When an issue begins that had to wait for the first day; later verbs stay behind it."""
         self._taken_us: Final[dict[int, int]] = {}
-        """For each time that an ordered transaction has, a later one that may be free."""
+        """Each time that an ordered transaction has taken -> a later time that may be free."""
         self._delivered_us: Final[dict[tuple[str, str], int]] = {}
-        """By account and series: when its first offer without an ``at`` settles."""
+        """(account, series) -> when the first issue without an ``at`` delivers that holding."""
         self._referenced: Final[dict[tuple[str, str], Expansion]] = {}
-        """By owner and reference: the first verb that has used it."""
+        """(owner, reference) -> the first verb that has used that reference."""
 
     def foresee(self, verbs: Sequence[Verb]) -> None:
-        """Take account of verbs that begin earlier than others, but are planned after them."""
+        """Announce the verbs of a workload that is planned later.
+
+        Workloads (the entries of ``[[workload]]``) are planned one after the other, but run side by
+        side. A verb that is planned later may thus take effect earlier.
+        """
         self._issues.foresee(verbs)
         self.reports.foresee(verbs)
         for verb in verbs:
@@ -87,7 +102,8 @@ class Planner:
         self._foreseen.sort(key=lambda verb: -(verb.at or 0))
 
     def _pass_foreseen(self, until_us: int) -> None:
-        """Let a change of seats be signed by the validators that later workloads admit first."""
+        """Apply the announced governance verbs that begin before ``until_us`` to the predicted
+        state, so that a validator which they admit co-signs later changes of the validator set."""
         while self._foreseen and (at_us := self._foreseen[-1].at or 0) < until_us:
             verb = self._foreseen.pop()
             with suppress(VerbError):  # The verb's own workload reports it.
@@ -105,26 +121,33 @@ class Planner:
         Raises ``VerbError``, and then plans later verbs as if it had not been called."""
         kind = VERBS[verb.kind]
         kind.check_fields(verb)
+        # From here on, "Bank A" and "bank-a" must count as the same party.
         verb = self._with_ids(verb)
         at_us = default_us if verb.at is None else verb.at
         self._pass_foreseen(at_us)
+        # Which account an investor's name means depends on the time, since the investor may change
+        # its custodian.
         self.names.at_us = at_us
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
         owner = kind.owner(self._planning, verb)
         planned = PlannedVerb(id_, verb, owner, verb.wait, kind.is_governance, kind.is_payment)
         planned = replace(planned, restrains_series=kind.restrains_series, changes=kind.changes)
+        # A reference makes a retry safe: the business happens once, however often it is asked for.
+        # The ledger recognises a repeated payment by itself, so both payments are sent. Any other
+        # repetition is recognised here, and sends nothing.
         first = self._referenced.get((planned.owner, verb.reference or ""))
         if first is None or (first.verb.is_payment and planned.is_payment):
             expansion = self._expanded(planned, at_us)  # The ledger itself compares two payments.
         else:
             expansion = self._repetition(planned, at_us, first)
+        # The id and the reference are used up only here, so that a rejected verb takes neither.
         if verb.reference and first is None:
             self._referenced[planned.owner, verb.reference] = expansion
         self._counts[verb.kind] += 1
         return expansion
 
     def _with_ids(self, verb: Verb) -> Verb:
-        """The verb with ids in place of display names."""
+        """The verb with ids, such as ``bank-a``, in place of display names, such as "Bank A"."""
         fields = ["from_", "to"]
         if VERBS[verb.kind].subject in ("PARTY", "EXCHANGE"):
             fields.append(verb.kind)
@@ -134,6 +157,7 @@ class Planner:
         return verb
 
     def _expanded(self, planned: PlannedVerb, at_us: int) -> Expansion:
+        """Build and time a verb's transactions, and record what later verbs must know of them."""
         verb = planned.spec
         key = f"{planned.owner}/{verb.reference}"
         if verb.reference and not planned.is_payment and len(key) > tx.MAX_REFERENCE:
@@ -147,6 +171,8 @@ class Planner:
             index = next(n for n, part in enumerate(untimed) if not _is_preparation(part.body))
             is_own = untimed[index].sender == planned.owner
             untimed[index] = replace(untimed[index], reference=verb.reference if is_own else key)
+        # The dispatcher needs these facts to decide which verbs wait for each other, when to give a
+        # verb up, and whether it has succeeded.
         planned = replace(
             planned,
             # Without a time, only the order of the list says when the verb is meant.
@@ -160,14 +186,18 @@ class Planner:
             lanes=tuple(dict.fromkeys(part.lane for part in untimed if part.lane)),
         )
         timed = self._timed(planned, untimed, at_us)
+        # Who gets a bond's next coupon depends on the day of the sale, and so does its price. A
+        # fault may delay the trade, so the proposal may have to state the day that was priced.
         if isinstance(proposal := timed[0].body, tx.DvpPropose):
             # A stated price holds for the day to which the plan has postponed the sale, if it has.
             priced_us = at_us if verb.for_ is None else timed[0].at_us
             surroundings, is_ordered = self._planning.surroundings, planned.wait is not False
             proposal, day = with_price_day(surroundings, proposal, priced_us, is_ordered=is_ordered)
             timed[0] = replace(timed[0], body=proposal, priced_on=day)
-        if self.names.joins_us:
+        if self.names.joins_us:  # Some parties are registered during the run.
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
+        # Later verbs are planned against the parties, licences, rules and accounts that this one is
+        # expected to leave.
         if planned.is_governance or VERBS[verb.kind].may_upgrade:
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
@@ -175,6 +205,8 @@ class Planner:
         return Expansion(planned, timed)
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
+        """A verb's transactions, not yet timed. The ledger's rules have versions, and a verb that
+        needs a later one than is in force gets an upgrade first, or raises ``VerbError``."""
         kind = VERBS[verb.kind]
         if kind.is_governance:
             self.governance.check_names(verb)
@@ -184,8 +216,8 @@ class Planner:
         if first_version >= version:
             return parts
         if verb.typed:
-            # The chain has begun, so its genesis can't change. An earlier upgrade may fail, so
-            # every such verb plans one, and the dispatcher drops it if it is needless.
+            # The verb was typed into a running chain, whose genesis can't change. An earlier
+            # upgrade may fail, so every such verb plans one. The dispatcher drops a needless one.
             return [self.governance.upgrade(version, parts[0].sender, at_us), *parts]
         if self.governance.rules_before(at_us) < version:
             problem = f"{kind.name} needs rules version {version}"
@@ -197,18 +229,22 @@ class Planner:
     # References
 
     def _repetition(self, planned: PlannedVerb, at_us: int, first: Expansion) -> Expansion:
-        """A verb whose reference is taken. Its one step only marks its time, and is never sent."""
+        """Plan a verb whose reference an earlier verb, ``first``, has used. With the same terms it
+        shares that verb's outcome; with other terms it is a conflict, and fails with E_DUP. Its one
+        part only marks its time, and is never sent."""
         is_conflict = self._terms(planned.spec) != self._terms(first.verb.spec)
         if planned.spec.via not in (None, first.verb.spec.via):
             problem = "this reference is taken, so the verb sends nothing through an entry node"
             raise VerbError("via", f"{problem}; remove `via`, or use a new reference")
         if not is_conflict:
+            # The outcome that it shares is known only after the first verb's last transaction.
             at_us = max(at_us, first.parts[-1].at_us + 1)
         planned = replace(planned, wait=False, first=first.verb, is_conflict=is_conflict)
         return Expansion(planned, [Part(first.parts[0].sender, tx.Noop(), at_us=at_us)])
 
     def _terms(self, verb: Verb) -> tuple[object, ...]:
-        """The business of a verb, however its amounts and accounts are spelt."""
+        """A value that is equal for two verbs if they ask for the same business, however their
+        amounts and accounts are spelt."""
         names, kind = self.names, VERBS[verb.kind]
         stated = tuple(getattr(verb, field) for field in kind.terms)
         if kind.subject == "SERIES":
@@ -227,7 +263,9 @@ class Planner:
     # Order and times
 
     def _parties(self, verb: Verb) -> tuple[str, ...]:
+        """The parties by which a verb is ordered against other verbs."""
         if verb.onboard and verb.by and verb.as_ in (None, "investor"):
+            # A new investor's custodian takes part, because it opens the account.
             return verb.onboard, verb.by
         kind = VERBS[verb.kind]
         if kind.is_governance:
@@ -238,14 +276,18 @@ class Planner:
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
 
     def _newcomers(self, verb: Verb, expanded: list[Part]) -> tuple[str, ...]:
-        """The newcomers that a verb needs. Raises ``VerbError`` if one of them can't take part."""
+        """The parties that a verb needs and that are registered only during the run. Raises
+        ``VerbError`` if one of them can't take part."""
         joins_us = self.names.joins_us
         signers = [part.sender for part in expanded]
-        # The co-signers of a vote on a seat or on an upgrade are only candidates.
+        # A vote on a validator or an upgrade lists all possible co-signers, but needs only some.
         if not (verb.is_about_seat or VERBS[verb.kind].may_upgrade):
             signers += (party for part in expanded for party in part.cosigners)
-        needed = dict.fromkeys(it for it in (*self._parties(verb), *signers) if it in joins_us)
+        needed = dict.fromkeys(
+            party for party in (*self._parties(verb), *signers) if party in joins_us
+        )
         if isinstance(first := expanded[0].body, tx.PartyRegister):
+            # An onboarding can't wait for the party that it registers itself.
             needed.pop(first.id, None)
         for party in needed:
             if joins_us[party] > expanded[0].at_us:
@@ -256,10 +298,12 @@ class Planner:
         return tuple(needed)
 
     def _commodity(self, expanded: list[Part]) -> str:
+        """The commodity that a verb mints, such as gold; empty if it mints none."""
         body = expanded[-1].body
         return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
 
     def _series(self, verb: Verb) -> str:
+        """The id of the series that a verb moves or changes; empty if there is none."""
         subject = VERBS[verb.kind].subject
         if subject != "AMOUNT":
             return verb.subject if subject == "SERIES" else ""
@@ -267,6 +311,7 @@ class Planner:
         return asset if asset in self.names.series else ""
 
     def _purchase(self, verb: Verb, expanded: list[Part]) -> Purchase | None:
+        """The debt that an ``issue`` must deliver to count as a success; None for other verbs."""
         for part in expanded:
             if isinstance(order := part.body, tx.Bid | tx.Subscribe):
                 face = self.names.money(verb.subject, "issue")
@@ -276,12 +321,17 @@ class Planner:
         return None
 
     def _timed(self, planned: PlannedVerb, untimed: list[Part], at_us: int) -> list[Part]:
+        """Give each transaction of a verb the earliest time at which it may be sent."""
         is_ordered = planned.wait is not False
         if is_ordered:
+            # An issue may have to wait for the first business day. Later verbs may spend what it
+            # creates, so they must not overtake it.
             if untimed[0].at_us > at_us:
                 self._postponed_us = untimed[0].at_us
             at_us = self._after_delivery_us(planned.spec, max(at_us, self._postponed_us))
-        if planned.spec.move:  # Its lanes begin together, and each keeps its own order.
+        if planned.spec.move:
+            # In a change of custodian, all customers begin together. The dispatcher keeps the
+            # order of each customer's transactions.
             at_us = self._take_instant(at_us) if is_ordered else at_us
             return [replace(part, at_us=at_us) for part in untimed]
         timed = []
@@ -290,14 +340,17 @@ class Planner:
             if is_ordered:
                 at_us = self._take_instant(at_us)
             timed.append(replace(part, at_us=at_us))
-            at_us += 1
+            at_us += 1  # The times state the order, so the next part needs a later one.
+            # An order for new debt is delivered only by the verb's last part, which may be on the
+            # next day. `_after_delivery_us` makes a verb that spends the debt wait for it.
             if isinstance(order := part.body, tx.Subscribe) and planned.spec.at is None:
                 holding = order.securities_account, order.amount.asset
                 self._delivered_us.setdefault(holding, untimed[-1].at_us)
         return timed
 
     def _after_delivery_us(self, verb: Verb, at_us: int) -> int:
-        """When a verb can begin, if it spends what an issue without a time has yet to deliver."""
+        """Postpone ``at_us`` if the verb spends debt that an issue without ``at`` has yet to
+        deliver. A verb with ``expect_code`` is not postponed."""
         if not (self._delivered_us and verb.from_) or verb.expect_code:
             return at_us
         asset = self.names.money(verb.subject, verb.kind).asset
@@ -308,10 +361,12 @@ class Planner:
         return max(at_us, due_us)
 
     def _take_instant(self, from_us: int) -> int:
-        """Reserve the first free microsecond, because ordered steps of one instant would race."""
+        """Reserve and return the first free microsecond from ``from_us`` on."""
+        # Ordered transactions with the same time would race, so each gets a time of its own.
         at_us = from_us
         while at_us in self._taken_us:
             at_us = self._taken_us[at_us]
+        # Pointing `from_us` past the taken times spares the next search the same walk.
         self._taken_us[from_us] = self._taken_us[at_us] = at_us + 1
         return at_us
 
@@ -324,9 +379,12 @@ def _is_preparation(body: tx.Body) -> bool:
 
 
 def _binding(expanded: list[Part]) -> int:
-    """The number of transactions after which a verb is no longer given up. An issue of debt is
-    binding with the buyer's order, and a trade never, since the ledger ends it at its deadline.
-    The last transaction of any other verb can't be recalled once it is sent."""
+    """The number of a verb's transactions that must succeed before its deadline no longer ends it.
+
+    An issue of debt is binding with the buyer's order. A trade counts all its transactions, since
+    the ledger ends it at its deadline. Any other verb counts all but the last, which can't be
+    recalled once it is sent.
+    """
     for count, part in enumerate(expanded, 1):
         if isinstance(part.body, tx.Bid | tx.Subscribe | tx.DvpSettle):
             return count

@@ -1,9 +1,11 @@
 """Ties the coupons of a trade to the day for which it is priced.
 
-The ledger gives the buyer of an undated trade the coupons of the day on which it accepts. A fault
-can put that day on the other side of a record date, while the cash stays as it was planned. Such a
-trade therefore states its day as ``settlement_date``, and the ledger passes the coupon on as a
-market claim. Every other trade stays undated, so that it doesn't depend on the opening of its day.
+The buyer of a bond gets a coupon only if the trade is made by the coupon's *record date*, and the
+price reflects that. For a trade without a date, the ledger goes by the day on which the buyer
+accepts. A fault can put that day on the other side of a record date, while the cash stays as it was
+planned. A trade at that risk therefore states its day as ``settlement_date``, and the ledger passes
+the coupon on to the party that paid for it (a *market claim*). Every other trade stays undated, so
+that it doesn't depend on the opening of its day.
 """
 
 from __future__ import annotations
@@ -33,14 +35,16 @@ def with_price_day(
     ``lead_us`` is how long before ``at_us`` the buyer is to accept.
     """
     series = _coupon_series(surroundings, proposal)
-    # A saved find must send the same bytes as its release did.
+    # A failure that a search saved under these releases must replay with the same bytes.
     omits_date = surroundings.as_release in ("0.13.0", "0.14.0")
     if series is None or not surroundings.knows_date(at_us) or omits_date:
         return proposal, None
     days, day = surroundings.days, surroundings.date_at(at_us)
-    # An ordered trade waits until its day is open. Another may find the ledger on any earlier day.
+    # An ordered trade waits until its day is open. One with `wait = false` may find the ledger on
+    # any earlier day.
     earliest = surroundings.date_at(at_us - lead_us) if is_ordered else days.first
     latest = days.date_of(days.number_at(proposal.deadline_us))
+    # A pause of the ledger then extends the deadline, by any length of time.
     if surroundings.genesis.policies.deadlines_while_paused == "stop":
         latest = datetime.date.max
     if spans_record_date(series, days.closed, earliest, latest):

@@ -1,8 +1,14 @@
 """The register of parties, licences and seats, and the transactions that change them.
 
-Verbs, the faults of membership and the ``onboarding`` workload build their transactions here. The
-planner enters what is planned, and so predicts the register. The dispatcher enters what the ledger
-has accepted, and corrects the verbs for which that prediction was wrong.
+It is a small model of that part of the ledger's state. A *seat* is a place in the validator set.
+Verbs (a scenario's actions, such as ``license``), faults that change validators, and the
+``onboarding`` workload build their transactions here. The planner enters what is planned, and so
+predicts the register. In the run, the dispatcher enters what the ledger has accepted, and corrects
+the verbs for which that prediction was wrong.
+
+An exchange (role ``vasp``) is licensed in stages: a no-objection certificate (NOC) from the
+licensor (``pvara``), registration for anti-money-laundering reports (goAML), incorporation by the
+company registrar (``secp``), an application, and the licence.
 """
 
 from __future__ import annotations
@@ -118,8 +124,9 @@ class Register:
         self._remove_revoked()
 
     def reseat(self, members: Iterable[str]) -> None:
-        """Take over the validators that the ledger has put in force. They may differ from the
-        prediction if a quorum's change has overtaken the removal of a revoked firm."""
+        """Adopt the validator set that the ledger has put in force. It may differ from the
+        prediction if a change that the validators voted for has overtaken the removal of a revoked
+        firm."""
         self.members[:] = members
         self._remove_revoked()
 

@@ -1,8 +1,10 @@
 """Knows when the vaults of a scenario report their stock.
 
-Without reports, a vault has whatever the plan needs: an ``issue`` attests the goods that it mints,
-and a ``commodity`` workload its bars. After a report, such an attestation would cover up a
-shortfall. So from then on, both only have the vault confirm what is left of the reported stock.
+Commodity tokens are backed by goods in a vault. By default, a vault has whatever the plan needs:
+the action ``issue`` and the ``commodity`` workload have it *attest* (certify) the goods that they
+mint. But a scenario may state the real stock in a *report*: the action (*verb*) ``attest``, or a
+scripted VAULT_REPORT. After that, such an attestation would cover up a shortfall. So from then on,
+both only have the vault confirm what is left of the reported stock.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ class PlannedReport(NamedTuple):
 
 
 class Reports:
-    """The reports of scripts, and those of the verbs that have been planned or foreseen."""
+    """Collects the vault reports of scripts and of verbs, including verbs yet to be planned."""
 
     def __init__(self, surroundings: Surroundings, names: Names, governance: Governance) -> None:
         self._surroundings: Final = surroundings

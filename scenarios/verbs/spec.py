@@ -1,4 +1,10 @@
-"""A verb as a scenario states it, and as the plan passes it on."""
+"""Defines ``Verb``, an action as a scenario states it, and ``PlannedVerb``, as it is executed.
+
+A *verb* is one action, such as ``{ pay = "10 USD", from = "alice", to = "bob" }``, which the
+planner expands into transactions. Users can also type verbs at the *prompt* of a running network. A
+*seat* is a place in the validator set, and a *move* is an investor's change of custodian. The
+manual is generated from the docstrings of ``Verb``'s fields.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +25,8 @@ NEEDLESS: Final = "NEEDLESS"
 """The code of a step that its verb passes over, because the ledger already has its effect."""
 
 DEADLINE_US: Final = 24 * 3_600_000_000
-"""The maximum wait of a verb for an absent party. It is fixed, because the duration of a run may
-grow."""
+"""The longest time that a verb waits for a party that can't send. It doesn't depend on the run's
+duration, because a run may be prolonged."""
 
 NEW_ROLES: Final[dict[str, Role]] = {
     "investor": "investor",
@@ -35,10 +41,15 @@ CATCH_UP_US: Final = 60_000_000
 once that seat is in force."""
 
 Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none", "withdrawn"]
-"""What a verb has done to its subject's seat. A seat is ``unused`` if it is in force, but its node
-has not caught up; it is ``kept`` against the verb's aim, and ``untouched`` by the lapse of a
-no-objection certificate. It is ``withdrawn``, for both verbs, if an ``expel`` has ended an
-``admit`` before the vote."""
+"""The effect of a verb on its party's place in the validator set.
+
+- ``taken``, ``lost``: the party has joined the set, or has left it.
+- ``unused``: the seat is in force, but its node has not caught up.
+- ``kept``: the party keeps its seat, against the verb's aim.
+- ``untouched``: only a no-objection certificate has lapsed, which leaves the seat alone.
+- ``none``: the party has no seat.
+- ``withdrawn``, for both verbs: an ``expel`` has ended an ``admit`` before the vote.
+"""
 
 
 Country = Annotated[
@@ -47,8 +58,8 @@ Country = Annotated[
 
 
 class Placeholder(NamedTuple):
-    """In the annotation of a field: the word for its value in the prompt's help, which also selects
-    the completions. A field without one has its own name in capitals."""
+    """Annotates a field with the word that stands for its value in the prompt's help. The word also
+    selects the completions. A field without one is shown as its own name in capitals."""
 
     word: str
 
@@ -249,7 +260,7 @@ FIELD_OF_KEY: Final = dict(zip(Verb.__struct_encode_fields__, _FIELDS, strict=Tr
 
 @cache
 def _annotation(field: str) -> tuple[object, ...]:
-    """The type of a field of ``Verb`` that is given, followed by its metadata."""
+    """The type of an optional field of ``Verb``, without ``None``, followed by its metadata."""
     given = get_args(get_type_hints(Verb, include_extras=True)[field])[0]
     return get_args(given) if get_origin(given) is Annotated else (given,)
 
@@ -295,18 +306,19 @@ class Purchase(NamedTuple):
 
 
 class Lane(NamedTuple):
-    """One customer's share of a ``move``."""
+    """One customer's share of a ``move``, which proceeds independently of other customers'."""
 
     customer: str
     accounts: tuple[str, ...]
-    """The accounts that it empties, and last the one that it fills."""
+    """The old accounts that the lane empties, followed by the new one that it fills."""
     sources: tuple[str, ...]
     """The old accounts for which transfers are planned; after many moves, only some."""
     assets: tuple[str, ...]
     recorded: tuple[tuple[str, int], ...]
     """The series and number of each coupon that is between its record date and payment date."""
     is_home: bool
-    """Whether the customer's name means the account that it fills; else it fetches leftovers."""
+    """Whether the customer's name will stand for the new account. If not, the lane only collects
+    what an earlier move has left behind."""
     old_entry_nodes: tuple[str, ...] = ()
     """The customer's entry nodes, if they all belong to the custodians that it leaves."""
 
@@ -334,7 +346,7 @@ class Leftover(msgspec.Struct, frozen=True):
 
 
 class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
-    """Links the transactions of one verb, and tells their executor what it must know."""
+    """The facts that a verb's transactions share, which the dispatcher needs to send them."""
 
     id: str
     """Unique within a run; also the id of the verb's auction, offer or trade on the ledger."""
@@ -342,10 +354,11 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     owner: str
     """The party in whose name the verb acts, and to which its reference belongs."""
     wait: bool | None
-    """True for a strict verb, and False for one that waits for no other."""
+    """True if the verb keeps its order even with verbs whose parties can't send, False if it waits
+    for no other verb, and None if it follows the planned times."""
     is_governance: bool = False
     is_payment: bool = False
-    """As its ``VerbKind`` declares, like ``is_governance``."""
+    """Whether the verb is a single transfer."""
     length: int = 1
     """The number of its transactions."""
     binding: int = 0
@@ -368,4 +381,4 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """Whether that verb does other business, so that this one is no repetition of it."""
     restrains_series: bool = False
     changes: str = ""
-    """As its ``VerbKind`` declares, like ``restrains_series``."""
+    """The aspect of a series that the verb changes, if any; see ``VerbKind.changes``."""

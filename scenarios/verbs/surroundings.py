@@ -1,4 +1,9 @@
-"""The facts about the rest of a scenario that the planning of its verbs needs."""
+"""The facts about the rest of a scenario that the planning of its verbs needs.
+
+*Verbs* are actions such as ``pay`` or ``issue``. They run beside other *workloads* (generators of
+transactions, such as scripts), which open business days and fix prices. The verbs' planner sees
+those only through ``Surroundings``.
+"""
 
 from __future__ import annotations
 
@@ -65,6 +70,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     """The country of a new party that states none."""
     topology: Topology
     as_release: KeptRelease | None
+    """The earlier release of chainsim whose planning must be reproduced, if any."""
     foreseen_steps: Callable[[], Iterable[PlannedChange]]
     """Lists the transactions of the file's verbs, faults and ordered scripted steps."""
     unordered_steps: Callable[[], Iterable[PlannedChange]]
@@ -77,7 +83,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
         return cost(self.genesis, self.days.closed, series, quantity, price_e4, day)
 
     def date_at(self, at_us: int) -> datetime.date:
-        """The date of ``today``; the first day's if no day is open."""
+        """The date of the ledger's business day at a time; the first day's if none is open yet."""
         return self.days.date_of(max(0, self.today(at_us)))
 
     def knows_date(self, at_us: int) -> bool:

@@ -1,4 +1,7 @@
-"""The table of verbs."""
+"""Lists all verbs: the actions, such as ``pay``, that a scenario can state in one line.
+
+*Governance* verbs change who takes part. The others are *business*: they act on assets.
+"""
 
 from __future__ import annotations
 

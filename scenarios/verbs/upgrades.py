@@ -1,4 +1,8 @@
-"""Says what else changes when a typed verb upgrades the ledger's rules."""
+"""Warns of the side effects of an upgrade of the ledger's rules.
+
+A user may type a *verb* (an action such as ``halt``) into a running network whose rules are too old
+for it. The verb then upgrades them first, which also brings in every version in between.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +24,8 @@ _CHANGED_RESULTS: Final = (
     (RuleSet.queue_shares, "the customers' share of the queue", {"PAYMENT_QUEUE", "DVP_MATCH"}),
     (RuleSet.protected_names, "the names of new accounts", {"ACCOUNT_OPEN"}),
 )
-"""The rules that can refuse a transaction which was valid before, or change its amounts. Each has
-its subject, and the types that it affects."""
+"""The rules that can refuse a transaction which was valid before, or change its amounts. Each entry
+has the rule, its description in the warning, and the transaction types that it affects."""
 
 
 def upgrade_warning(old: int, new: int, planned_types: Collection[str]) -> str:

@@ -1,9 +1,10 @@
 """The catalogue of workloads, which plan the clients' transactions before the run.
 
+A *workload* is one ``[[workload]]`` table of a scenario, such as random transfers or an auction.
 Start at ``base``, and then read ``transfers``. ``scenarios.plan.submissions`` collects each
-workload's ``submissions()``, and ``chainsim.simulation.dispatch`` sends them. Loading has by then
-expanded repeated auctions (``scenarios.loading.programmes``). With opening hours, it counts the
-default times of ``coupons``, ``offer`` and ``onboarding`` from the opening
+workload's ``submissions()``, and ``chainsim.simulation.dispatch`` sends them. By then, the loader
+has expanded repeated auctions (``scenarios.loading.programmes``). If the market has opening hours,
+the default times of ``coupons``, ``offer`` and ``onboarding`` count from the opening
 (``scenarios.loading.user_notation.default_times``).
 
 To add a workload:

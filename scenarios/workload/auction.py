@@ -1,7 +1,10 @@
-"""``auction``: a primary auction, from opening to settlement, with bids from a published log.
+"""The workload ``auction``: plans the transactions of a government's auction of debt, from its
+opening to its settlement. The bids come from the scenario, or from a published log.
 
-The central bank reads the bids on the ledger and decides the cut-off: the price at which the target
-is reached, bids taken from the highest price down. Everything else follows by the ledger's rules.
+The central bank (role ``sbp``) reads the bids on the ledger and decides the cut-off: the price at
+which the target is reached, bids taken from the highest price down. Everything else follows by the
+ledger's rules. A bid in a rate is ranked by its negated rate, so that higher is always better.
+Names that end in ``_e4`` are in ten-thousandths.
 """
 
 from __future__ import annotations
@@ -52,9 +55,9 @@ from scenarios.workload.days import Days
 MAX_ID: Final = MAX_ID_LENGTH
 """The maximum length of an id on the ledger."""
 MAX_REPEATS: Final = 520
-"""The maximum number of auctions in a programme: ten years of weekly ones."""
+"""The maximum number of auctions that ``repeat`` makes: ten years of weekly ones."""
 
-_MILLION_PAISA = 100_000_000
+_MILLION_PAISA = 100_000_000  # A million rupees, in minor units (paisa).
 _HIGHEST_PRICE_E4 = 10_000_000
 """Ten times par; a higher price is probably an amount in the wrong column."""
 
@@ -116,7 +119,8 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
 
 
 def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
-    """Resolve a shipped log's name, or inline bids, to bids; a negated rate is the price."""
+    """The bids of a shipped log with this name, or of an inline list. A bid in a rate gets the
+    negated rate as its price."""
     if isinstance(bids, str):
         return bid_log(bids)
     log = []
@@ -185,6 +189,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield Submission.of(self.opens, sbp, book.opening)
         for index, (dealer, bid) in enumerate(self.placed_bids(context)):
             yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
+        # These two are planned as if all bids arrive. A fault may lose some, so `revised` lets the
+        # run decide them again from the bids on the ledger.
         for at_us, decide in ((self.closes, self._closing), (self.allots, Book.allotment)):
             yield msgspec.structs.replace(Submission.of(at_us, sbp, decide(book)), revised=decide)
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
@@ -215,7 +221,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         return book
 
     def _competitive(self) -> list[LoggedBid]:
-        return [it for it in log_of(self.bids) if not it.account]
+        return [bid for bid in log_of(self.bids) if not bid.account]
 
     def _by_rate(self) -> bool:
         return any(bid.rate is not None for _, bid in entries("bids", self.bids, BidSpec))
@@ -254,9 +260,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         remedy = "about 1,700 bids can win: merge bids, or hold several auctions"
-        found = list(self._field_problems(context))
-        yield from found
-        if not found and whole(self):
+        errors = list(self._field_problems(context))
+        yield from errors
+        if not errors and whole(self):
             yield from size_problems("bids", self._planned_book(context).allotment(), remedy)
 
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -296,8 +302,10 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 message = f"expected the account of a client of {dealer} that has no other bid"
                 yield ScenarioError(f"bids[{index}].account", message)
             elif logged.amount > ceiling:
-                most = amount(ceiling, series.currency, decimals=dict(genesis.decimals))
-                message = f"a non-competitive bid is at most {most}; see genesis.policies.ncb_floor"
+                limit = amount(ceiling, series.currency, decimals=dict(genesis.decimals))
+                message = (
+                    f"a non-competitive bid is at most {limit}; see genesis.policies.ncb_floor"
+                )
                 yield ScenarioError(f"bids[{index}].amount", f"{message} and ncb_limit")
             owners.add(account.owner if account else "")
 
@@ -437,7 +445,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("closes", f"expected a time later than the last bid, {seconds}")
         if self.settles > context.duration_us:
             yield ScenarioError("settles", "this time is after the end of the run; raise duration")
-        days = next((it for it in context.workloads if isinstance(it, Days)), None)
+        days = next((load for load in context.workloads if isinstance(load, Days)), None)
         if self.settlement_days and days and whole(days) and context.day_us:
             timetable = context.timetable(days.start)
             number = timetable.count_before(self.opens + 1) - 1 + self.settlement_days

@@ -1,4 +1,9 @@
-"""An auction's book as the central bank reads it, and the close and allotment that follow."""
+"""An auction's *book* (its bids so far), and the central bank's two decisions that follow from it.
+
+The *close* states the cut-off price and the amount that is sold, and the *allotment* each bid's
+share. The ``auction`` workload plans both in advance, and the run decides them again from the bids
+that really arrived. Prices and rates are in ten-thousandths (``_e4``).
+"""
 
 from __future__ import annotations
 
@@ -51,7 +56,7 @@ class Book(msgspec.Struct):
     genesis: Genesis
     rules: RuleSet
     owners: Mapping[str, str] = {}
-    """The owner of each account; one that is missing stands for an investor of its own."""
+    """Account -> owner. An account that isn't listed counts as having an owner of its own."""
     bids: dict[tuple[str, int], BidTerms] = {}
     """The accepted bids by dealer and reference, in order of arrival."""
     close: tx.AuctionClose | None = None
@@ -64,6 +69,8 @@ class Book(msgspec.Struct):
         cut_off_e4, amount = within_limits(bids, self.opening.target, ceiling, limit_e4)
         better = sum(bid.amount for bid in bids if bid.price_e4 > cut_off_e4)
         is_paid = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
+        # Tighten the cut-off if the better bids alone exceed the amount. Do so too if they fill it
+        # exactly and all winners pay the cut-off, which must then be an accepted bid's price.
         if amount and (amount < better or (amount == better and is_paid)):
             cut_off_e4 = clearing(bids, amount)[0]
         is_signed = self.rules.negative_yields and auction_rules(self.series).by_yield
@@ -76,13 +83,15 @@ class Book(msgspec.Struct):
         clients = Counter(self._owner(bid) for bid in self.bids.values() if not is_competitive(bid))
         allotments = []
         for number, ((dealer, reference), bid) in enumerate(self.bids.items() if shares else ()):
+            # A non-competitive bid is filled in full, but only if it is its client's only one.
             is_filled = not is_competitive(bid) and clients[self._owner(bid)] == 1
             if share := bid.amount if is_filled else shares.get(number, 0):
                 allotments.append(tx.Allotment(dealer, reference, share))
         return tx.AuctionAllot(auction=self.opening.id, allotments=tuple(allotments))
 
     def fitted(self, stated: Decision) -> Decision:
-        """The decision for this book, with a stated amount as ceiling and cut-off as limit."""
+        """Adapt a planned decision to this book. A close keeps its amount as the maximum, and its
+        cut-off as the worst acceptable bid."""
         if isinstance(stated, tx.AuctionClose):
             return self.closing(stated.amount, stated.cutoff_e4)
         return self.allotment()
@@ -102,8 +111,9 @@ class Book(msgspec.Struct):
         ]
 
     def _worth(self, quote_e4: int) -> int:
-        """A price or a rate on the scale of ``Offer``, where higher is better; or the reverse."""
-        return -quote_e4 if any(it.rate_e4 is not None for it in self.bids.values()) else quote_e4
+        """Convert a quote to the scale of ``Offer``, where higher is better, or back: a rate is
+        negated, and a price stays."""
+        return -quote_e4 if any(bid.rate_e4 is not None for bid in self.bids.values()) else quote_e4
 
     def _owner(self, bid: BidTerms) -> str:
         return self.owners.get(bid.cash_account, bid.cash_account)

@@ -1,4 +1,10 @@
-"""The base class of workloads, their context, and the submissions that they generate."""
+"""The base class of workloads, their context, and the submissions that they generate.
+
+A *workload* is one ``[[workload]]`` table of a scenario, such as an auction. Before the run, it
+plans *submissions* (also called *steps*): transactions, each with its time and sender. A *series*
+is a bond or commodity. A *verb* is a one-line action, such as ``sell``, that takes one or more
+steps; the verb ``move`` changes an investor's custodian, in one *lane* for each customer.
+"""
 
 from __future__ import annotations
 
@@ -59,9 +65,9 @@ class Context(msgspec.Struct, frozen=True):
     """The parties whose clients attack; they may have no workload."""
     hours: OpeningHours | None = None
     real_weeks: RealWeeks | None = None
-    """The scenario's timetable if closed days take time."""
+    """The scenario's timetable, if its clock also runs through weekends and holidays."""
     meanings: Meanings = Meanings(1)
-    """What the scenario's schema means."""
+    """The flags for the version of the scenario's file format."""
     stated_parties: tuple[PartySpec, ...] = ()
     """The parties as the scenario lists them, so that messages can use its words."""
     run_us: int = 0
@@ -76,8 +82,9 @@ class Context(msgspec.Struct, frozen=True):
     """The ``price`` of each series that states one."""
     topology: Topology = Topology()
     fault_changes: tuple[PlannedChange, ...] = ()
-    """The changes of licences and seats that faults plan."""
+    """The changes of licences and validators that faults plan."""
     as_release: KeptRelease | None = None
+    """The earlier release of chainsim whose planning must be reproduced, if any."""
 
     @property
     def end_us(self) -> int:
@@ -103,7 +110,7 @@ class Context(msgspec.Struct, frozen=True):
     def closed(self) -> ClosedDays:
         """The closed days of genesis, with the holidays that workloads add."""
         first = self.genesis.first_business_day
-        return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
+        return self.genesis.closed.union(*(load.holidays(first) for load in self.workloads))
 
     def timetable(self, *openings_us: int) -> Timetable:
         """The business days of a workload whose first days begin at ``openings_us``."""
@@ -119,11 +126,11 @@ class Context(msgspec.Struct, frozen=True):
     def definitions(self) -> dict[str, Definition]:
         """The series known to the plan, by id: those of genesis, and then those that workloads
         define with valid terms. As on the ledger, the first definition of an id counts."""
-        found = {series.id: Definition(series) for series in self.genesis.series}
+        by_id = {series.id: Definition(series) for series in self.genesis.series}
         for definition in self._defined():
             if not self._refusal(definition.series):
-                found.setdefault(definition.series.id, definition)
-        return found
+                by_id.setdefault(definition.series.id, definition)
+        return by_id
 
     def series(self, id_: str) -> Series | None:
         """The series with this id, if the plan knows it."""
@@ -139,15 +146,15 @@ class Context(msgspec.Struct, frozen=True):
             if used_us is not None and used_us <= (at_us := known[id_].at_us):
                 message = f"{id_} is defined at {self.show_time(at_us)}"
                 yield ScenarioError(path, f"{message}; begin this workload later")
-        elif refused := [it.series for it in self._defined() if it.series.id == id_]:
+        elif refused := [defined.series for defined in self._defined() if defined.series.id == id_]:
             why = self._refusal(refused[0])
             yield ScenarioError(path, f"the ledger would refuse to define {id_}: {why}")
         else:
             yield from unknown(path, "series", id_, known)
 
     def _defined(self) -> list[Definition]:
-        found = (it for workload in self.workloads for it in workload.definitions(self.keys))
-        return sorted(found, key=lambda definition: definition.at_us)
+        defined = (new for workload in self.workloads for new in workload.definitions(self.keys))
+        return sorted(defined, key=lambda definition: definition.at_us)
 
     def _refusal(self, series: Series) -> str:
         """The reason why the ledger would refuse to define a series; empty if it is valid."""
@@ -187,7 +194,7 @@ class Context(msgspec.Struct, frozen=True):
 
     def role_word(self, party: str, role: str) -> str:
         """The scenario's own word for a party's ledger role."""
-        stated = (it.role for it in self.stated_parties if it.id == party)
+        stated = (spec.role for spec in self.stated_parties if spec.id == party)
         return next(stated, None) or plain_role(role)
 
     def role_problems(self, *roles: str) -> Iterator[ScenarioError]:
@@ -204,20 +211,23 @@ def missing_role(role: str) -> str:
 
 
 Ordering = Literal["usual", "round", "overlapping", "none", "day-terms", "day-start", "day-end"]
-"""The rule by which a step waits for earlier steps (see ``scenarios.plan.order``).
+"""The rule by which a step waits for the results of earlier steps (see ``scenarios.plan.order``).
 
-- usual: by its type, as an operator's step or as business.
+The plan is cut into *rounds*, and a step waits for all earlier rounds. An *instant* is one planned
+time.
+
+- usual: an administrative step begins a round; business waits for earlier steps on its accounts.
 - round: its instant is a round, whatever its type.
 - overlapping: as usual, but it doesn't wait for recent steps on its accounts; for bulk load.
 - none: it is sent at its planned time, and no step waits for it.
 - day-terms: it follows the DAY_OPEN of its instant, and no business is done without it.
-- day-start: it follows those, and precedes the other steps of its instant.
+- day-start: it follows the day-terms, and precedes the other steps of its instant.
 - day-end: it follows the other steps of its instant.
 """
 
 
 class Opposition(msgspec.Struct, frozen=True):
-    """The parties that refuse to sign a submission, and its form in the run without faults."""
+    """The Byzantine parties that refuse to sign a submission, and the submission as intended."""
 
     refusers: tuple[str, ...]
     intended: Submission
@@ -251,22 +261,23 @@ class Submission(msgspec.Struct, frozen=True):
     row: int | None = None
     """The index of the log's row that the submission replays; None for other workloads."""
     cut_off_us: int = 0
-    """Until this time, the step also waits for absent parties and for steps without an order."""
+    """Until this time, the step also waits for parties that a fault keeps from sending, and for
+    steps with the ordering "none"."""
     opposition: Opposition | None = None
     """Set if members of a coalition were meant to sign the submission, and don't."""
     verb: PlannedVerb | None = None
     """The verb that the submission is part of. ``expect_code`` then applies to the whole verb."""
     undo: tuple[Submission, ...] = ()
-    """The clean-up, if this is the last step of its verb that succeeds. Of two that follow each
-    other with one type, the second is sent only if the first is refused."""
+    """The steps that clean up if the verb fails after this step has succeeded. Of two consecutive
+    ones with the same type, the second is sent only if the first is refused."""
     need: Need | None = None
     """The funds that a verb's step takes, where its body doesn't state them as a debit."""
     lane: Lane | None = None
     """For a step of a ``move``: the customer and the accounts."""
     priced_on: datetime.date | None = None
-    """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
+    """The business day for which a trade's proposal was priced, if coupons depend on it."""
     fallback: Fallback | None = None
-    """For the step that names a buyer's cash account, if the run may use another."""
+    """A second account that may pay, if the step names a buyer's cash account."""
     is_scripted: bool = False
     """Whether a script states the transaction itself, and not as a verb."""
     via: str = ""
@@ -323,7 +334,8 @@ class Workload(
         return "usual"
 
     def rules_needed(self) -> int:
-        """The lowest default of ``genesis.rules_version``; may be called before validation."""
+        """The oldest version of the ledger's rules that supports this workload. May be called
+        before validation."""
         return RULES_V1
 
     def steady_count(
@@ -341,8 +353,8 @@ class Workload(
         return ()
 
     def register_changes(self, context: Context) -> Iterable[PlannedChange]:
-        """The changes of parties, accounts, licences and seats on which verbs can build. May be
-        called before validation."""
+        """The workload's changes of parties, accounts, licences and validators, which verbs may
+        rely on. May be called before validation."""
         return ()
 
     def registers(self) -> Iterable[str]:

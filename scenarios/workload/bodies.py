@@ -1,8 +1,8 @@
-"""Parses transaction bodies from scenario notation: "1000000.00 PKR", 95.0711, "30s", dates, hex.
+"""Converts the bodies of scripted transactions between a scenario's notation and the ledger's.
 
-The ledger's structs determine the format. Amounts take money. A field ending in ``_e4`` takes a
-decimal (``price = 95.0711``) and one ending in ``_us`` a virtual time (``deadline = "30s"``), both
-under the name without its suffix.
+The ledger's structs determine the format. Amounts are written like "1000000.00 PKR", and bytes in
+hexadecimal. A field ending in ``_e4`` takes a decimal (``price = 95.0711``) and one ending in
+``_us`` a time (``deadline = "30s"``), both under the name without its suffix.
 """
 
 from __future__ import annotations
@@ -57,6 +57,7 @@ KEY_OWNERS: Final = {"PARTY_REGISTER": "id", "KEY_RECOVER": "party"}
 """For transactions that may omit ``public_key``: the field naming the party whose key is used."""
 
 Report = Callable[[str, str], None]
+"""Receives an error: (path of the field, message)."""
 
 
 def read_body(
@@ -69,18 +70,19 @@ def read_body(
     if type_name not in BODIES:
         report("tx", f"unknown transaction {quoted(type_name)}{did_you_mean(type_name, BODIES)}")
         return None
-    found: list[str] = []
+    error_paths: list[str] = []
 
     def collect(path: str, message: str) -> None:
-        found.append(path)
+        error_paths.append(path)
         report(path, message)
 
     plain = _struct(BODIES[type_name], fields, "body", collect)
     owner = plain.get(KEY_OWNERS.get(type_name, ""))
     if isinstance(owner, str) and "public_key" not in plain:
         plain["public_key"] = keys.party(owner).public_key
-    if found:
+    if error_paths:
         return None
+    # A new security that states no currency has that of its denomination.
     unit = fields.get("denomination") if type_name == "SERIES_DEFINE" else None
     asset = parse_amount(unit).asset if isinstance(unit, str) else ""
     if asset in CURRENCIES or (asset not in ("", plain.get("id")) and not plain.get("metal")):
@@ -96,10 +98,10 @@ def read_body(
 def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> tuple[str, ...]:
     """The units, such as "USD", that a script step's amounts state, for the ledger to check. Under
     rules version 1, only currencies other than PKR, which the ledger refuses as malformed."""
-    found = sorted(set(_units(struct_type(BODIES[type_name]), "", fields)))
+    units = sorted(set(_units(struct_type(BODIES[type_name]), "", fields)))
     if not RuleSet(rules_version).envelope_fields:
-        return tuple(unit for unit in found if unit in CURRENCIES and unit != PKR)
-    return tuple(found)
+        return tuple(unit for unit in units if unit in CURRENCIES and unit != PKR)
+    return tuple(units)
 
 
 def _units(type_: inspect.Type, name: str, value: Any) -> Iterator[str]:
@@ -122,10 +124,12 @@ def convert_fields(
     convert: Callable[[str, str, inspect.Type, Any], Any],
     path: str = "",
 ) -> dict[str, Any]:
-    """Apply ``convert(key, ledger name, type, value)`` to the plain values of a body, at any depth.
-    Drops fields that are None, unless that lifts a limit, and keeps unknown ones for ``read_body``
-    to report. With the body's ``path``, ``convert`` gets the path of each field in place of its
-    key."""
+    """Return a body's fields with ``convert(key, ledger name, type, value)`` applied at any depth.
+
+    Fields that are None are dropped, unless None removes a limit on holders. Unknown fields are
+    kept, for ``read_body`` to report. If ``path`` is given, ``convert`` gets each field's path in
+    place of its key.
+    """
 
     def converted(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         core = _core(type_)
@@ -136,20 +140,20 @@ def convert_fields(
         return convert(key, name, core, value)
 
     known, short = _fields_of(cls)
-    found = dict(fields)
+    result = dict(fields)
     for key, value in fields.items():
         name = key if key in known else short.get(key)
         if name and _lifts(cls, name, value):
-            found[key] = LIFTED
+            result[key] = LIFTED
         elif value is None:
-            del found[key]
+            del result[key]
         elif name:
-            found[key] = converted(join(path, key), name, known[name].type, value)
-    return found
+            result[key] = converted(join(path, key), name, known[name].type, value)
+    return result
 
 
 def _lifts(cls: type, name: str, value: Any) -> bool:
-    """Whether a value lifts a limit on holders. TOML has no null, so a word stands for it."""
+    """Whether a value removes a limit on holders. TOML has no null, so "none" stands for it."""
     return cls is SeriesRestrict and name in LIMITS and value in (None, LIFTED)
 
 
@@ -223,6 +227,7 @@ def out_of_range(operation: bytes) -> Transaction:
     """Decode an operation that is well-formed except for values outside their fields' limits."""
     fields = msgspec.msgpack.decode(operation)
     body = _unchecked(BODIES[fields["body"].pop("type")], fields["body"])
+    # Any valid body will do while the rest of the transaction is converted.
     envelope = msgspec.convert(fields | {"body": Pause()}, Transaction)
     return msgspec.structs.replace(envelope, body=body)
 
@@ -239,7 +244,7 @@ def _unchecked(cls: type[msgspec.Struct], fields: dict[str, Any]) -> Any:
         if isinstance(core, inspect.StructType) and isinstance(value, dict):
             values[field.name] = _unchecked(core.cls, value)
         elif isinstance(item, inspect.StructType) and isinstance(value, list):
-            values[field.name] = tuple(_unchecked(item.cls, each) for each in value)
+            values[field.name] = tuple(_unchecked(item.cls, entry) for entry in value)
         elif isinstance(value, int) and abs(value) >= 2**63:  # can't be encoded
             values[field.name] = msgspec.convert(value, field.type)
         else:
@@ -335,6 +340,7 @@ def _as_rupees(value: Any) -> str:
 
 
 def _core(type_: inspect.Type) -> inspect.Type:
+    """A type without its annotations, and without ``None`` if it is optional."""
     while isinstance(type_, inspect.Metadata | inspect.UnionType):
         if isinstance(type_, inspect.Metadata):
             type_ = type_.type

@@ -1,4 +1,8 @@
-"""``commodity``: a vault attests its bars; metal is minted against them and redeemed."""
+"""The workload ``commodity``: each day, tokens are minted against a vault's metal, and redeemed.
+
+The vault *attests* (certifies) its bars on the ledger, and the central bank *fixes* the day's
+price.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ from scenarios.workload.base import Context, Submission, Workload, size_problems
 from scenarios.workload.verbs import planner_after
 
 ROLES = ("sbp", "mof", "vault")
-"""The ledger roles needed to fix the price, mint and attest."""
+"""The ledger roles that fix the price (central bank), mint (ministry) and attest."""
 
 _ATTEST_US = 1_000_000
 """The time from the beginning of a day to the price fixing and the attestation."""
@@ -74,7 +78,9 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     def _steps(self, context: Context) -> Iterator[Submission]:
         genesis, hours = context.genesis, context.hours
         sbp, mof, vault = (context.sender(role) for role in ROLES)
-        owner = next((it.owner for it in genesis.accounts if it.id == self.account), "")
+        owner = next(
+            (account.owner for account in genesis.accounts if account.id == self.account), ""
+        )
         metal = context.definitions()[self.series].series.metal
         reports = planner_after(context, len(context.workloads)).reports
         left = self.bars * self.bar
@@ -82,6 +88,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             price = tx.PriceFixing(date=day, metal=metal, price_e4=ten_thousandths(self.price))
             yield Submission.of(at_us + _ATTEST_US, sbp, price)
             if number not in self.silent:
+                # Once the scenario has reported the real stock, a new attestation would hide a
+                # shortfall, so the vault only confirms that report.
                 is_reported = reports.latest(self.series, at_us + _ATTEST_US) is not None
                 body = (
                     tx.VaultReport(series=self.series) if is_reported else self._attestation(left)
@@ -101,8 +109,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     def _attestation(self, left: int) -> tx.VaultAttest:
         """The vault's statement that it holds ``left`` units: full bars and at most one partial."""
-        whole, rest = divmod(max(left, 0), self.bar)
-        weights = [self.bar] * whole + ([rest] if rest else [])
+        full_bars, rest = divmod(max(left, 0), self.bar)
+        weights = [self.bar] * full_bars + ([rest] if rest else [])
         bars = tuple(
             tx.Bar(fitted_id(self.series, f"-{number}"), weight)
             for number, weight in enumerate(weights, 1)
@@ -111,7 +119,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems(*ROLES)
-        known = [id_ for id_, it in context.definitions().items() if it.series.metal]
+        known = [id_ for id_, defined in context.definitions().items() if defined.series.metal]
         yield from unknown("series", "commodity", self.series, known)
         if self.series in known:
             yield from context.series_problems("series", self.series, self.start + _ATTEST_US)
@@ -123,6 +131,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             if getattr(self, name) < 1:
                 yield ScenarioError(name, "expected a number of at least 1")
         if self.bar > 0:
+            # More bars than a request has bytes can't fit, so there is no need to build them all.
             attestation = self._attestation(min(self.bars, MAX_OPERATION_BYTES) * self.bar)
             yield from size_problems("bars", attestation, "use fewer, heavier bars")
         if self.redeem < 0:

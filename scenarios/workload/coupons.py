@@ -1,4 +1,8 @@
-"""``coupons``: the central bank declares and pays coupons, and redeems what matures."""
+"""The workload ``coupons``: the central bank declares and pays coupons, and repays maturing debt.
+
+A payment to many holders can be split into *pages*, one transaction each. A *series* is one bond or
+bill.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from scenarios.values.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload
 
 ROLES = ("sbp", "mof")
-"""The ledger roles needed: the paying agent and the issuer."""
+"""The ledger roles needed: the paying agent (central bank) and the issuer (ministry)."""
 
 _Step = tuple[int, Servicing]
 
@@ -93,19 +97,26 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         return [step for steps in by_day for step in steps]
 
     def _served(self, context: Context) -> list[Definition]:
+        """The series that this workload pays. A negative ``at_us`` marks those of the genesis."""
         known = context.definitions().values()
         if self.series:
-            return [it for it in known if it.series.id in self.series]
+            return [defined for defined in known if defined.series.id in self.series]
         scripted = [id_ for workload in context.workloads for id_ in workload.serviced()]
         pays_new = context.genesis.rules.coupons_of_new_series
-        return [it for it in known if it.at_us < 0 or (pays_new and it.series.id not in scripted)]
+        return [
+            defined
+            for defined in known
+            if defined.at_us < 0 or (pays_new and defined.series.id not in scripted)
+        ]
 
     def _limits(self, context: Context, series: Series) -> list[int | None]:
         """For each COUPON_PAY of one coupon, the maximum number of accounts that it pays."""
         if self.pages is not None or self.page is None:
             return [self.page] * (self.pages or 1)
-        holders = {it.account for it in context.genesis.balances if it.asset == series.id}
-        holders.update(*(it.buyers(context, series.id) for it in context.workloads))
+        holders = {
+            balance.account for balance in context.genesis.balances if balance.asset == series.id
+        }
+        holders.update(*(load.buyers(context, series.id) for load in context.workloads))
         # Trades, auctions and scripts can add holders, so the last page has no limit.
         return [*[self.page] * ((len(holders) - 1) // self.page), None]
 
@@ -127,7 +138,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             yield from context.series_problems(f"series[{index}]", name)
         if self.declare_after >= self.pay_after:
             yield ScenarioError("pay_after", "expected a time later than declare_after")
-        needed = (len(self._limits(context, it.series)) for it in self._served(context))
+        needed = (len(self._limits(context, served.series)) for served in self._served(context))
         pages = self.pages or max(needed, default=1)
         last_page = self.pay_after + (pages - 1) * self.page_interval
         if self.redeem_after <= last_page:

@@ -1,4 +1,5 @@
-"""``days``: the central bank opens each business day and fixes its exchange rate."""
+"""The workload ``days``: the central bank (role ``sbp``) opens each business day on the ledger, and
+*fixes* (publishes) that day's exchange rates."""
 
 from __future__ import annotations
 
@@ -80,13 +81,16 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
             while changes and changes[0].date <= date:
                 new = changes.popleft().per_usd
                 rates |= {code: ten_thousandths(rate) for code, rate in new.items()}
-            yield sorted(it for it in rates.items() if (date, it[0]) not in scripted)
+            yield sorted(
+                (code, rate) for code, rate in rates.items() if (date, code) not in scripted
+            )
             rates = {code: scripted.get((date, code), rate) for code, rate in rates.items()}
 
     def scripted_rates(self, context: Context) -> Rates:
-        """The rates that the central bank fixes in a script, where this workload has one too."""
-        scripts = (it for it in context.workloads if isinstance(it, Script))
-        steps = [step for it in scripts for step in it.steps if step.tx == "FX_FIX"]
+        """The rates that a script has the central bank fix, for the days and currencies for which
+        this workload would fix one too."""
+        scripts = (load for load in context.workloads if isinstance(load, Script))
+        steps = [step for script in scripts for step in script.steps if step.tx == "FX_FIX"]
         if not steps:
             return {}
         days = islice(context.days(self.start), self.count)
@@ -95,8 +99,8 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
             for (at_us, date), rates in zip(days, self._daily_rates({}, context), strict=False)
             for code, _ in rates
         }
-        banks = {it.id for it in context.genesis.parties if it.role == "sbp"}
-        found: Rates = {}
+        banks = {party.id for party in context.genesis.parties if party.role == "sbp"}
+        scripted: Rates = {}
         script = Script(steps=tuple(sorted(steps, key=lambda step: step.at)))
         for step, body in script.transactions(context):
             if (
@@ -106,8 +110,8 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
             ):
                 key = body.date, body.currency or context.genesis.currency
                 if key in begins_us and 0 <= step.at - begins_us[key] < context.day_us:
-                    found.setdefault(key, body.rate_e4)
-        return found
+                    scripted.setdefault(key, body.rate_e4)
+        return scripted
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems("sbp")
@@ -122,7 +126,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
         for (_, earlier), (path, later) in pairwise(changes):
             if later.date <= earlier.date:
                 yield ScenarioError(f"{path}.date", f"expected a date after {earlier.date}")
-        tables = {f"{path}.per_usd": it.per_usd for path, it in changes}
+        tables = {f"{path}.per_usd": change.per_usd for path, change in changes}
         rates = {} if self.pkr_per_usd is None else {"pkr_per_usd": self.pkr_per_usd}
         for path, table in ({"per_usd": self.per_usd or {}} | tables).items():
             for code, rate in table.items():

@@ -1,4 +1,4 @@
-"""``dvp``: dealers and exchanges trade a security against cash, delivery versus payment."""
+"""The workload ``dvp``: random trades of a security against cash, by delivery versus payment."""
 
 from __future__ import annotations
 
@@ -56,6 +56,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
 
     @property
     def each(self) -> int:
+        """The number of transactions in each trade."""
         return 2 if self.queue else 3
 
     @property
@@ -76,6 +77,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         surroundings = surroundings_of(context)
         for count, at_us in enumerate(self.arrival_times(context), 1):
             first = stream.below(len(self.between))
+            # Any party but the seller.
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
             name = fitted_id(self.series, f"/{context.index}/{count}")

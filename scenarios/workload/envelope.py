@@ -1,4 +1,8 @@
-"""Approvals: co-signatures that travel inside a transaction and don't depend on its number."""
+"""Adds *approvals* to a scripted transaction: signatures that other parties give in advance.
+
+Unlike ordinary co-signatures, they travel inside the transaction, and don't depend on the sequence
+number that its sender's client gives it. A nonce and a deadline limit their use instead.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +39,7 @@ def approved(
     """Add signed approvals to a transaction; ``place`` makes the default nonce unique."""
     nonce = approving.nonce
     if nonce is None:
+        # Unique for each workload and step, and far above the small nonces that users write.
         nonce = 2**61 + (context.index << 32) + place
     deadline_us = context.duration_us if approving.deadline is None else approving.deadline
     terms = Approvals(nonce.to_bytes(NONCE_BYTES), deadline_us)
@@ -42,6 +47,7 @@ def approved(
     digest = approved_digest(context.genesis.hash, sender, unsigned)
     signatures = []
     for party in approving.by:
+        # The sender's approval of its own key rotation is signed with the new key.
         rotates = party == sender and isinstance(transaction.body, KeyRotate)
         signer = context.keys.successor(party) if rotates else context.keys.party(party)
         signatures.append(Approval(party, signer.public_key, signer.sign(digest)))

@@ -1,7 +1,7 @@
-"""``evidence``: a party submits evidence of misbehaviour as soon as validators report it.
+"""The workload ``evidence``: a party records proof of a validator's misbehaviour on the ledger.
 
-This workload plans nothing: a ``Prosecutor`` builds each EVIDENCE during the run. Its party sends
-nothing else, so the numbers of planned requests stay the same.
+This workload plans nothing: a ``Prosecutor`` builds each EVIDENCE transaction during the run. Its
+party sends nothing else, so planned requests keep their sequence numbers.
 """
 
 from __future__ import annotations

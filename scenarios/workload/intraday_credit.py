@@ -1,13 +1,13 @@
-"""``intraday-credit``: banks borrow against their bonds and bills for the length of each day.
+"""The workload ``intraday-credit``: banks borrow cash against their bonds and bills for each day.
 
-The plan states no amounts: the ledger pledges and repays as much as it can when a step executes.
-The plan only names the securities that must stay free, which ``outlook`` reads from the other
-workloads. The dispatcher adds the overdue deliveries to those that a step leaves free.
+The plan states no amounts: the ledger pledges and repays as much as it can when a transaction
+(*step*) executes. The plan only names the securities that must stay free for delivery, which
+``Outlook`` reads from the other workloads. The run adds those whose delivery is overdue.
 
 - Draws follow each ``DAY_OPEN``, before other steps. A bank pledges the free bonds and bills in
   those of its accounts that the genesis lists, except those that it must deliver by that day.
 - Repayments come at the close, or after the day's last step. They wait for all earlier steps, even
-  an absent party's, until one minute before the day ends.
+  those of a party that a fault keeps from sending, until one minute before the day ends.
 """
 
 from __future__ import annotations
@@ -206,6 +206,7 @@ class _Planner:
         return chosen
 
     def _terms(self, at_us: int, series: str) -> Submission:
+        """The central bank's announcement of a series' value and haircut as collateral."""
         body = tx.CollateralSet(
             series=series,
             value_e4=ten_thousandths(self._credit.price(series)),
@@ -224,8 +225,9 @@ class _Planner:
         return replace(Submission.of(at_us, held.bank, body), ordering="day-start")
 
     def _repayment_times(self, start_us: int, end_us: int) -> tuple[int, int]:
-        """The planned time and the cut-off of a day's repayments. They follow the day's last step
-        of any kind, so that no step has to wait with them for an absent party."""
+        """The planned time of a day's repayments, and the time at which they stop waiting for other
+        steps. They follow the day's last step of any kind, so that they hold up no step while they
+        wait."""
         times_us, hours = self._outlook.times_us, self._context.hours
         cut_off_us = end_us - min(CUT_OFF_US, (end_us - start_us + 9) // 10)
         ended_us = times_us[bisect_left(times_us, end_us) - 1]
@@ -236,6 +238,7 @@ class _Planner:
     def _repayment(
         self, day: datetime.date, bank: str, currency: str, pledged: set[Holding]
     ) -> tx.CreditRepay:
+        """A bank's repayment. It first releases the securities that are due on the next day."""
         next_day = next_business_day(day, self._closed)
         first = [
             tx.Release(account, tx.Money(series, face))

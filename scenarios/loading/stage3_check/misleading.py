@@ -1,7 +1,8 @@
 """Reports the amounts and prices that a user probably meant in another unit.
 
-Their values are the same in every schema. The file that states an amount decides whether it is
-refused or gets a warning, so a base of an older schema still serves a newer variant.
+Other modules describe each such value in a sentence, called a *doubt*. This one decides whether the
+loader refuses the value or only warns. That depends on the *schema* (version of the format) of the
+file that states it, so an older file can still serve as the base that a newer one extends.
 """
 
 from __future__ import annotations
@@ -23,12 +24,14 @@ Origin = Callable[[str], Source | None]
 def judge_amounts(
     doubts: Mapping[str, str], document: Raw, origin: Origin
 ) -> tuple[list[ScenarioError], list[str]]:
-    """The errors, and at most one warning, for the ``doubts`` about amounts, by their paths."""
+    """Turn ``doubts`` (field path -> why its amount misleads) into errors and at most one
+    warning."""
     errors, warnings = [], []
     for path, doubt in doubts.items():
         source = origin(path)
         if source and not source.is_by_user and not source.meanings.explicit_amounts:
-            continue
+            continue  # The user didn't write this file, and its schema allows the amount.
+        # A value from a base file (depth above 0) is judged by the schema of that file.
         meanings = source.meanings if source and source.depth else Meanings.of(document)
         if meanings.explicit_amounts:
             errors.append(ScenarioError(path, doubt))
@@ -38,8 +41,8 @@ def judge_amounts(
 
 
 def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> list[str]:
-    """At most one warning for the typed prices that are far from 100. The readers of data files
-    have judged the ``imported`` arrays."""
+    """At most one warning for the debt prices in a scenario that are far from 100. The arrays whose
+    paths are in ``imported`` came from data files, whose readers have checked them."""
     units = RawGenesis(document).series_units()
     warnings = []
     for path, table, keys in _priced_tables(document, imported, units):
@@ -86,6 +89,7 @@ def _priced_tables(
 
 
 def _first(warnings: list[str], noun: str) -> list[str]:
+    """The first warning only, with the number of all if there are several."""
     if len(warnings) > 1:
         return [f"{warnings[0]} (the first of {len(warnings):,} doubtful {noun})"]
     return warnings

@@ -1,4 +1,10 @@
-"""The stages that validate: ``check`` applies the rules, and ``accept`` raises all errors."""
+"""The third stage of loading a scenario: ``check`` finds errors, and ``accept`` raises them.
+
+Earlier stages have read the file, expanded its shorthands and data files, and converted it to
+structs. An error is found in that expanded form, so ``accept`` traces it back to the line or option
+that the user wrote. A *stored* scenario is the copy that a run saved in its folder; some errors
+don't apply to it.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +48,7 @@ class Valid(msgspec.Struct, frozen=True):
     scenario: Scenario
     needs_day: str
     misleading_amounts: tuple[str, ...]
-    """The warnings about amounts that a later schema would refuse."""
+    """Warnings about amounts that a later version of the file format would refuse."""
 
     @property
     def read(self) -> Read:
@@ -57,7 +63,8 @@ def check(converted: Converted) -> Checked:
     if not errors:
         scenario, errors = with_implied(scenario)
     needs_day = ""
-    # The search plans the steps, so it is skipped unless it can add days or lead to a warning.
+    # Finding a step that needs a business day means planning all steps. So it is skipped unless
+    # the loader may add the days itself, or has a caller to warn.
     is_wanted = Meanings.of(read.document).implied_days or read.request.report is not None
     if is_wanted and not read.request.is_stored:
         needs_day = needed_days.unmet_need(read.document, scenario, is_valid=not errors)
@@ -65,7 +72,8 @@ def check(converted: Converted) -> Checked:
 
 
 def accept(checked: Checked) -> Valid:
-    """Raises ``ScenarioErrors`` with all errors, each where the user wrote its cause."""
+    """Return the valid scenario, or raise ``ScenarioErrors`` with all errors, each located where
+    the user wrote its cause."""
     expanded, notation = checked.converted.expanded, checked.converted.notation
     read = expanded.read
     refused, misleading = judge_amounts(_amount_doubts(checked), read.document, read.origin)
@@ -91,7 +99,8 @@ def _amount_doubts(checked: Checked) -> dict[str, str]:
 
 
 def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[ScenarioError]:
-    """Restate the errors about copied auctions, rewritten amounts and data files' rows."""
+    """Restate, in the user's terms, the errors about what the loader generated: copies of a
+    repeated auction, rewritten amounts, and rows from data files."""
     errors = expanded.programmes.located(errors)
     errors = [with_written_amount(error, expanded.written_texts) for error in errors]
     return expanded.located_in_files(errors)
@@ -102,6 +111,7 @@ def _located(
 ) -> Iterator[ScenarioError]:
     """Give the errors their paths and lines, or their options, and add the likely causes."""
     read, by_hand = expanded.read, expanded.read.by_hand
+    # Each step undoes one rewriting of the loader. `by_hand` is what the command's options added.
     errors = [expanded.placement.located(error) for error in errors]
     errors = [replace(error, path=expanded.short.written_path(error.path)) for error in errors]
     errors = [replace(error, path=by_hand.written_path(error.path)) for error in errors]
@@ -115,10 +125,12 @@ def _located(
 def _likely_causes(
     errors: list[ScenarioError], summaries: list[FileSummary]
 ) -> Iterator[ScenarioError]:
-    """The doubts about files' encodings, if the errors quote letters that a wrong guess changes,
-    and about the dates of a file with errors. The errors' own advice, such as adding a party, would
-    otherwise hide that cause."""
-    has_letters = any(it.isalpha() and not it.isascii() for error in errors for it in error.message)
+    """Yield an error for each wrong guess about a data file that may explain ``errors``: its
+    encoding, if they quote non-ASCII letters, and its date format, if they concern that file. The
+    errors' own advice, such as adding a party, would otherwise hide that cause."""
+    has_letters = any(
+        char.isalpha() and not char.isascii() for error in errors for char in error.message
+    )
     for summary in summaries:
         doubts = [summary.encoding_doubt] if has_letters else []
         if any(error.path.startswith(summary.field) for error in errors):
@@ -133,16 +145,21 @@ def _with_lines(
     changed: list[str],
     conflicts: frozenset[ScenarioError],
 ) -> list[ScenarioError]:
-    """Deduplicate errors, add their line numbers and sort them in file order. ``conflicts`` are
-    the errors across fields, which a variant can cause in a base that is valid by itself."""
+    """Deduplicate errors, add their line numbers and sort them in file order.
+
+    ``changed`` has the paths that options have overridden, which have no line. ``conflicts`` are
+    the errors across fields, which a file can cause in a valid base file that it extends.
+    """
     located = []
     for error in dict.fromkeys(errors):
         from_file = not is_within(error.path, changed)
-        found = source.located(error) if from_file and error.line is None else error
-        if found.file and error in conflicts:
+        placed = source.located(error) if from_file and error.line is None else error
+        if placed.file and error in conflicts:
             field = error.path.partition("[")[0]
-            text = f"{found.message} It" if found.message.endswith("?") else f"{found.message}; it"
+            text = (
+                f"{placed.message} It" if placed.message.endswith("?") else f"{placed.message}; it"
+            )
             text += f' is inherited: override it, or drop it with replace = ["{field}"]'
-            found = replace(found, message=text)
-        located.append(found)
+            placed = replace(placed, message=text)
+        located.append(placed)
     return sorted(located, key=lambda error: (error.file, error.line or 0))

@@ -1,4 +1,8 @@
-"""Warns where cash transfers race after an outage, as they do before schema 4."""
+"""Warns where the cash transfers that pile up in an outage will settle in a random order.
+
+From schema 4 (a version of the scenario format), they keep their planned order. In older files,
+they race once the outage ends, so it is chance which payer runs out of money.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,8 @@ MIN_OUTAGE_US: Final = 60_000_000
 
 
 def backlog_warnings(scenario: Scenario) -> Iterator[str]:
-    """Warn once if an outage in real days holds up the cash transfers of several payers."""
+    """Warn once if an outage holds up the cash transfers of several payers, in a scenario whose
+    days last 24 hours."""
     if scenario.meanings.ordered_transfers or scenario.ordered is False:
         return
     outages = [fault for fault in scenario.faults if fault.OUTAGE]
@@ -62,6 +67,8 @@ def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     for name in names:
         running.difference_update(selected(scenario, name) or ())
     has_leader = not running.isdisjoint(keyless_committee(scenario).leaders)
+    # Without a quorum or a leader, or in a partition, any payer may be affected. Otherwise only
+    # those whose own clients the fault hits.
     if len(running) < quorum or not has_leader or isinstance(fault, Partition):
         return payers
     cities = client_cities(scenario)

@@ -1,4 +1,8 @@
-"""Warns of options of Byzantine faults that don't do what they seem to."""
+"""Warns of options of Byzantine faults that don't do what they seem to.
+
+Such a fault names a *behaviour*, the way in which a node misbehaves, and each behaviour reads only
+some of the fault's options.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +17,10 @@ from scenarios.syntax.conversion import entries
 
 
 def behaviour_warnings(scenario: Scenario) -> Iterator[str]:
-    """Warn of options that a behaviour ignores, and of two lists that read like one condition."""
+    """Warn of options that a behaviour ignores, and of ``clients`` and ``transactions`` lists that
+    read as if a request had to match both, although one is enough."""
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
-        # A stored scenario spells out all options, so those with their defaults don't count.
+        # A scenario that a run has saved spells out all options, so defaults don't count.
         ignored = [name for name in fault.given_options() if name not in fault.traits.OPTIONS]
         for name in ignored:
             yield f"{path}.{name}: {_ignored(fault, name, declared(scenario))}"
@@ -33,11 +38,13 @@ def _has_alternatives(fault: ByzantineFault) -> bool:
     """Whether both lists are given, and a transaction needs to match only one of them."""
     if not (fault.clients and fault.transactions):
         return False
+    # Try a listed transaction type from a party that isn't listed.
     return fault.selects(party="", type_=fault.transactions[0])
 
 
 def _ignored(fault: ByzantineFault, option: str, protocol: Declaration) -> str:
-    """Say that the behaviour ignores ``option``, and which ones read it, the most similar first."""
+    """The warning that a behaviour ignores ``option``. It lists the behaviours that do read the
+    option, the most similar first."""
     readers = [
         kind for kind in BEHAVIOURS.values() if option in kind.OPTIONS and kind.fits(protocol)
     ]

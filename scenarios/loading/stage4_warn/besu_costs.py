@@ -1,4 +1,5 @@
-"""Advises on a load test of the preset ``besu`` that keeps the default cost of a transaction."""
+"""Warns if a load test imitates Besu, an Ethereum client, but keeps chainsim's much lower default
+CPU cost of a transaction."""
 
 from __future__ import annotations
 
@@ -17,7 +18,8 @@ are in ``docs/reference/measurements.md``."""
 
 def besu_cost_advice(scenario: Scenario) -> Iterator[AdviceText]:
     """Advise if a load test would credit Besu with the speed of chainsim's own, simple ledger."""
-    # Loading has replaced the preset by its rules. This one makes execution limit the capacity.
+    # Loading has replaced the preset `besu` by its QBFT options, so test for the one that makes
+    # execution limit the capacity.
     rules = scenario.consensus.qbft
     if not (scenario.load_test and rules and asdict(rules)["execute_before_voting"]):
         return

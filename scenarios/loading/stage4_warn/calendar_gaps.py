@@ -1,6 +1,8 @@
 """Warns of days on which a market may differ from the named calendar of its country.
 
-The tables come from a comparison with QuantLib (``tests/unit/scenarios/test_calendar_gaps.py``).
+A scenario can take its holidays from the package ``holidays``, as in ``country:DE``. A *gap* is a
+day on which the real market may close, or open, although that calendar says otherwise. The tables
+come from a comparison with the library QuantLib (``tests/unit/scenarios/test_calendar_gaps.py``).
 Banks and exchanges don't always close together, so the user decides, and no day changes.
 """
 
@@ -33,7 +35,7 @@ _EXCHANGES: Final = {
     "SI": "XLJU",
     "TW": "XTAI",
 }
-"""Country -> an exchange with closing days that QuantLib confirms and the country lacks."""
+"""Country -> an exchange that also closes on days which the country's calendar lacks."""
 
 _YEARLY_CLOSURES: Final = {
     "AR": ((12, 24), (12, 31)),
@@ -50,7 +52,7 @@ _MOVING_CLOSURES: Final = {
     "IL": dict.fromkeys(("Pesach", "Shavuot", "Rosh", "Yom Kippur", "Sukkot", "Simchat"), -1),
     "MT": {"Good Friday": 3},
 }
-"""Country -> part of a holiday's name -> the days from it to a further day that QuantLib closes."""
+"""Country -> part of a holiday's name -> the offset in days of a further closing day."""
 
 _RESTRICTED: Final = "restricted_settlement"
 """The category in which the package ``holidays`` lists trading days without settlement."""
@@ -60,7 +62,8 @@ _Gaps = Iterator[tuple[str, list[date]]]
 
 
 def warn_of_calendar_gaps(scenario: Scenario, summaries: Iterable[FileSummary]) -> None:
-    """Add to the summary of each named calendar the gaps that the scenario has not filled."""
+    """Add a warning for each gap to the loader's report (summary) on each named calendar, unless
+    the scenario already closes on those days."""
     for summary in summaries:
         if is_country_or_market(summary.file):
             genesis = merged(scenario)

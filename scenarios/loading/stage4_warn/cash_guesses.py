@@ -1,6 +1,8 @@
 """Warns of the deals whose cash account is a guess (``scenarios.verbs.cash_accounts``).
 
-A deal that keeps the usual account gets no warning if its named account only ever holds securities.
+If a sale or an issue names a securities account at another custodian, the planner must guess where
+the cash goes: to that *named* account, or to the party's *usual* one. A deal that keeps the usual
+account gets no warning if its named account only ever holds securities.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ def cash_warnings(
     context: Context, guesses: Sequence[CashGuess], verb_steps: Sequence[Submission]
 ) -> Iterator[str]:
     """Yield at most one warning, which gives the field to write for each doubtful guess."""
+    # Only the verbs of a file get a warning, not those typed into a running network.
     guesses = [guess for guess in guesses if not guess.verb.typed]
     if not guesses:
         return
@@ -78,6 +81,7 @@ class _CashUses:
 
 
 def _is_doubtful(guess: CashGuess, uses: _CashUses) -> bool:
+    """Whether the planner chose the named account, or that account is used for cash elsewhere."""
     if guess.choice.account == guess.named:
         return True
     holding = guess.named, guess.currency
@@ -88,7 +92,7 @@ def _is_doubtful(guess: CashGuess, uses: _CashUses) -> bool:
 
 
 def _explained(alike: list[CashGuess]) -> str:
-    """The sentence on the deals for which one choice was made."""
+    """The warning's sentence about a group of deals with the same guess."""
     guess = alike[0]
     named, usual = guess.named, guess.usual
     cash = "pays its proceeds into" if guess.side == "from" else "takes its price from"

@@ -1,4 +1,8 @@
-"""Warns where weekends and holidays don't pass as the author of a scenario probably expects."""
+"""Warns where weekends and holidays don't pass as the author of a scenario probably expects.
+
+From schema 3 (a version of the scenario format), a clock with 24-hour days runs through closed days
+(``RealWeeks``), so a step may fall on one by accident. In older files, it skips them.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from scenarios.workload.verbs import Verbs
 
 
 def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
-    """Warn of the first closed day that real days skip, or of the first step on a closed day."""
+    """Warn of the first closed day that the clock skips, or of the first step on a closed day."""
     if isinstance(days, RealWeeks):
         yield from islice(_steps_on_closed_days(scenario, days), 1)
     elif days.is_real:
@@ -24,7 +28,9 @@ def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
 
 def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
     week = (days.first + number * ONE_DAY for number in range(7))
-    closed = (it for it in (*week, *days.closed.holidays) if it > days.first and it in days.closed)
+    closed = (
+        day for day in (*week, *days.closed.holidays) if day > days.first and day in days.closed
+    )
     if (skipped := min(closed, default=None)) and days.time_on(skipped) < scenario.duration:
         yield (
             f"time stands still on weekends and holidays, first on {skipped}, so timers and "
@@ -35,7 +41,7 @@ def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
 def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
     for index, workload in enumerate(scenario.workload):
         fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
-        times_us = {it: getattr(workload, it) for it in fields}
+        times_us = {field: getattr(workload, field) for field in fields}
         if isinstance(workload, Script | Verbs):
             starts_us = [step.at for step in workload.steps]
             times_us = {f"steps[{n}].at": at_us for n, at_us in enumerate(starts_us)}

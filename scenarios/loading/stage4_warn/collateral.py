@@ -1,4 +1,8 @@
-"""Warns where intraday credit is likely to be overstated."""
+"""Warns where the central bank's intraday credit is likely to be overstated.
+
+Banks borrow against their securities. A bill pays no coupon and so trades below its face value, but
+counts at face value unless the scenario gives it a price.
+"""
 
 from __future__ import annotations
 

@@ -23,6 +23,7 @@ def code_warnings(document: dict[str, Any]) -> Iterator[str]:
 
 
 def _codes(value: Any, key: str = "") -> Iterator[str]:
+    """Yield the country codes anywhere in ``value``, which is stored under ``key``."""
     if isinstance(value, dict):
         for name, item in value.items():
             if key == "countries" and name.isupper():

@@ -1,7 +1,8 @@
-"""Warns of evenly spaced load that meets the block timer at only a few phases.
+"""Warns of evenly spaced requests that always arrive at the same few points of the block interval.
 
-A request's wait for the next block depends on that phase, so finality then reflects the load's
-``start`` more than the network, and other seeds don't change it.
+A request's wait for the next block depends on that point, its *phase*. With one request and one
+block per second, all requests wait equally long. The measured time to finality then reflects the
+load's ``start`` more than the network, and other seeds don't change it.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ def lock_warnings(scenario: Scenario) -> Iterator[str]:
         if not isinstance(load, Steady) or load.arrivals is not None:
             continue
         missed_us = _missed_us(load, interval_us, has_empty_blocks=has_empty_blocks)
+        # Warn only if arrivals miss a stretch of at least a quarter of the interval.
         if missed_us > NEGLIGIBLE_US and 4 * missed_us >= interval_us:
             yield (
                 f"workload[{index}] is evenly spaced at {show_rate(load.rate)} and can lock onto "
@@ -40,7 +42,7 @@ def lock_warnings(scenario: Scenario) -> Iterator[str]:
 
 def _missed_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int:
     """The widest gap between a workload's arrival times, taken modulo the block interval."""
-    gap_us = HOUR_US // load.rate
+    gap_us = HOUR_US // load.rate  # The rate is per hour.
     if min(gap_us, interval_us) <= NEGLIGIBLE_US:
         return 0
     phases = sorted(at_us % interval_us for at_us in islice(load.even_times(), MAX_ARRIVALS))

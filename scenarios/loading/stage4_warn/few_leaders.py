@@ -1,4 +1,7 @@
-"""Advises on a list of leaders that is so short that tolerated faults can halt the ledger."""
+"""Warns if ``consensus.leaders`` lets so few validators lead that they could all be faulty.
+
+The protocol tolerates f faulty validators, but halts if no honest one may propose blocks.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +15,8 @@ from scenarios.support.short_lists import listed
 
 
 def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
-    """Advise once if f or fewer validators may lead, in the first set or in a planned one, and
-    if the list names none of the first validators."""
+    """Advise if the list names none of the initial validators. Also advise, once, if f or fewer may
+    lead in the initial validator set or in a planned later one."""
     if not scenario.consensus.leaders:
         return
     first = keyless_committee(scenario)

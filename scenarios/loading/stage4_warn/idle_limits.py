@@ -1,4 +1,8 @@
-"""Warns of limits on holders that bind no party of the scenario."""
+"""Warns of limits on a security's holders that can affect no party of the scenario.
+
+An example is a cap on foreign holdings when all parties are domestic. Limits are set in the
+``rules`` of a series (a bond or commodity), or later by the action ``restrict``.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +23,7 @@ from scenarios.workload.market import Market
 
 def idle_limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
     """Yield a warning for each limit, in ``rules`` or a ``restrict``, that binds no party."""
+    # A `market` workload generates random parties, which aren't known here.
     draws_parties = any(isinstance(workload, Market) for workload in scenario.workload)
     if draws_parties or not RuleSet(rules_version(scenario)).holder_limits:
         return
@@ -54,7 +59,9 @@ def _stated_limits(context: Context) -> Iterator[tuple[str, str, str]]:
 
 def _possible_holders(context: Context) -> set[tuple[str, str]]:
     """The (role, country) of the parties that may hold a series, now or after their onboarding."""
-    parties: set[tuple[str, str]] = {(it.role, it.country) for it in context.genesis.parties}
+    parties: set[tuple[str, str]] = {
+        (party.role, party.country) for party in context.genesis.parties
+    }
     for _, body in outline(context, ("PARTY_REGISTER",)):
         if isinstance(body, PartyRegister):
             parties.add((body.role, body.country))

@@ -1,6 +1,8 @@
-"""Warns of planned issues that lack a price of their own, an exchange rate or a metal price.
+"""Warns of planned issues that lack an exchange rate or a metal price, and of doubtful verbs.
 
-The programme cap is in US dollars, so the ledger values every issue at recent fixings.
+The *programme cap* limits the value of all issued securities, in US dollars. So the ledger refuses
+an issue unless it has recent *fixings* (official daily rates and prices) to value it with. *Verbs*
+are a scenario's one-line actions, such as ``issue`` or ``pay``.
 """
 
 from __future__ import annotations
@@ -28,8 +30,8 @@ from scenarios.workload.verbs import Verbs, planner_after
 
 
 def verb_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield a warning for each price or time of an issue's business that its verb doesn't show,
-    for each verb that its parties' roles forbid, and one for all guessed cash accounts."""
+    """Plan the verbs, and warn where the planner chose an unexpected price or time, where a party's
+    role forbids a verb, and where a cash account had to be guessed."""
     if Verbs in map(type, scenario.workload):
         context = cheap_context(scenario)
         planner, plan = planner_after(context, 0), []
@@ -46,14 +48,14 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for the first issue that lacks a recent fixing of each currency or metal."""
     kinds = set(map(type, scenario.workload))
     if Market in kinds or kinds.isdisjoint((Auction, Offer, Commodity, Script, Verbs)):
-        return  # a market draws its own days and fixings
-    if any(it.code == E_FX_STALE for it in scenario.expect.receipts):
+        return  # a `market` workload generates its own days and fixings
+    if any(expected.code == E_FX_STALE for expected in scenario.expect.receipts):
         return
     context = cheap_context(scenario)
     if not context.genesis.policies.has_cap:
         return
-    own, warned, alternative = scenario.genesis, set(), ""
-    if own.include == NOTHING and own.policies.programme_cap is None:
+    section, warned, alternative = scenario.genesis, set(), ""
+    if section.include == NOTHING and section.policies.programme_cap is None:
         alternative = f", or set {new_defaults_setting(scenario)} for a market without a cap"
     home, closed, known = context.genesis.currency, context.closed(), context.definitions()
     max_age = context.genesis.policies.fx_max_age_business_days

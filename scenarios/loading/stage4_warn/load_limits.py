@@ -1,4 +1,8 @@
-"""Advises on limits whose figure covers more or less of a steady load than its name suggests."""
+"""Warns of limits in ``[expect]`` on a metric that measures something else than it seems to.
+
+A *steady load* is a workload that sends at a given rate. Some percentiles cover only the first such
+load, whereas throughput also covers the time in which no load runs.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from scenarios.workload.steady import Steady
 
 
 def load_limit_advice(scenario: Scenario) -> Iterator[AdviceText]:
-    """Name the figure that a limit was probably meant for."""
+    """Yield advice that names the metric for which a limit was probably meant."""
     limited = {limit.name for limit in scenario.expect.with_advisory().metric}
     loads = [index for index, load in enumerate(scenario.workload) if isinstance(load, Steady)]
     for percentile, name in LOAD_PERCENTILES.items():

@@ -1,5 +1,10 @@
-"""Warns where a market relies on defaults that schema 3 changes: the issuance cap, the rules that
-an empty genesis took from Pakistan, and the account that receives a holder's income."""
+"""Warns where an older scenario relies on defaults that schema 3 of the file format changes.
+
+Before schema 3, even a genesis that includes no other took Pakistan's rules: its cap on the value
+of all issues, its auction rules, and its country code for parties. To find out whether that
+matters, this module compares the plan with one for a *neutral* genesis without those rules. It also
+warns if a holder's coupons go to an account from which the holder never pays.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,9 @@ from scenarios.workload.script import Script
 
 def market_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario."""
-    if not merged(scenario).series and not any(isinstance(it, Script) for it in scenario.workload):
+    if not merged(scenario).series and not any(
+        isinstance(load, Script) for load in scenario.workload
+    ):
         return
     context = cheap_context(scenario)
     if uncounted := uncounted_series(scenario):
@@ -62,10 +69,10 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
     cap = genesis.policies.programme_cap_cents
     if cap is None or neutral.policies.has_cap:
         return
-    for it in (it for it in genesis.balances if it.fx_rate_e4):
-        scale = genesis.minor_per_unit(genesis.currency_of(it.asset))
-        cents[it.asset] += locked_value_cents(it.amount, it.fx_rate_e4, scale)
-    for issue in (it for it in issues(context) if it.series in known):
+    for balance in (balance for balance in genesis.balances if balance.fx_rate_e4):
+        scale = genesis.minor_per_unit(genesis.currency_of(balance.asset))
+        cents[balance.asset] += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
+    for issue in (issue for issue in issues(context) if issue.series in known):
         series = known[issue.series].series
         values = {name: value for name, (_, value) in issue.fixings.items()} | {USD: UNIT_E4}
         rate_e4 = values.get(genesis.currency if series.metal else series.currency)
@@ -74,7 +81,7 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
         elif rate_e4:
             scale = genesis.minor_per_unit(series.currency)
             cents[series.id] += locked_value_cents(issue.amount, rate_e4, scale)
-        if (total := sum(it for id_, it in cents.items() if id_ not in issue.redeemed)) > cap:
+        if (total := sum(value for id_, value in cents.items() if id_ not in issue.redeemed)) > cap:
             entry = workload_name(context.workloads, issue.workload)
             yield (
                 f"{entry} issues {series.id} on {issue.day}, which leaves up to "
@@ -94,10 +101,12 @@ def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
             case tx.AuctionOpen() if body.series in known:
                 series, both = known[body.series].series, (context.genesis, neutral)
                 ceilings[body.id] = [
-                    non_competitive_ceiling(it, series).of(body.target) for it in both
+                    non_competitive_ceiling(genesis, series).of(body.target) for genesis in both
                 ]
+            # A bid without price or rate is non-competitive. It matters if it is within the ceiling
+            # of one genesis, but not of the other.
             case tx.Bid(price_e4=None, rate_e4=None) if (
-                len({body.amount <= it for it in ceilings.get(body.auction, ())}) > 1
+                len({body.amount <= ceiling for ceiling in ceilings.get(body.auction, ())}) > 1
             ):
                 yield (
                     f"{entry}: Pakistan's ceiling decides on a non-competitive bid in "
@@ -112,15 +121,21 @@ def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
 
 def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
     """Describe the series that treat a party as Pakistani only because it states no country."""
-    owners = {it.owner for it in neutral.accounts}
+    owners = {account.owner for account in neutral.accounts}
     pairs = zip(context.genesis.parties, neutral.parties, strict=True)
-    unstated = [it for it, other in pairs if it != other and it.id in owners and it.role != "mof"]
-    for series in (it.series for it in context.definitions().values()) if unstated else ():
-        taxed = (it.country for it in series.tax.countries) if series.tax else ()
+    unstated = [
+        party
+        for party, other in pairs
+        if party != other and party.id in owners and party.role != "mof"
+    ]
+    if not unstated:
+        return
+    for series in (definition.series for definition in context.definitions().values()):
+        taxed = (rate.country for rate in series.tax.countries) if series.tax else ()
         country = unstated[0].country
         if country in (*series.rules.countries, *taxed) or "max_abroad_e4" in series.rules.limits:
             yield (
-                f"{series.id} treats {listed((it.id for it in unstated), 3)} as resident in "
+                f"{series.id} treats {listed((party.id for party in unstated), 3)} as resident in "
                 f"{country} by default; state the country of each party"
             )
 
@@ -130,12 +145,12 @@ def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
     accounts, is_new = merged(scenario).accounts, has_new_defaults(scenario)
     paying = {holding: [cash] for holding, cash in usual_cash_accounts(accounts).items()}
     paying |= paying_accounts(accounts, scenario.workload)
-    paid = {it.id: it.cash_account or it.id for it in context.genesis.accounts}
+    paid = {account.id: account.cash_account or account.id for account in context.genesis.accounts}
     stranded = {
-        it.id: cash
-        for it in accounts
-        for cash in paying.get(it.id, ())
-        if it.cash_account is None and cash != paid[it.id]
+        account.id: cash
+        for account in accounts
+        for cash in paying.get(account.id, ())
+        if account.cash_account is None and cash != paid[account.id]
     }
     if stranded and (holders := sorted(stranded.keys() & _earners(context))):
         first, rest = holders[0], listed(holders[1:], 2)
@@ -147,9 +162,10 @@ def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
 
 
 def _earners(context: Context) -> set[str]:
-    """The accounts that hold a series, or plan to acquire it, before it pays in the run."""
-    held = {(it.account, it.asset) for it in context.genesis.balances}
-    for load in (it for it in context.workloads if isinstance(it, Dvp)):
+    """The accounts that hold a security, or plan to acquire it, before it pays a coupon or is
+    repaid during the run."""
+    held = {(balance.account, balance.asset) for balance in context.genesis.balances}
+    for load in (load for load in context.workloads if isinstance(load, Dvp)):
         held.update((account_id(party, load.securities), load.series) for party in load.between)
     earners, sold = set[str](), dict[str, str]()
     acquiring = ("AUCTION_OPEN", "BID", "OFFER_OPEN", "SUBSCRIBE", "DVP_PROPOSE", *tx.TRANSFERS)

@@ -1,4 +1,7 @@
-"""Warns of script steps that the ledger will refuse because its rules are too old."""
+"""Warns of scripted transactions that need a later version of the ledger's rules than is in force.
+
+A chain starts under one version, and the transaction RULES_UPGRADE raises it.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +21,8 @@ from scenarios.workload.script import Script
 def upgrade_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for the first step that needs each version which is not in force by then."""
     version, keys = rules_version(scenario), cheap_keys(scenario)
-    if version == LATEST_RULES or any(isinstance(it, Market) for it in scenario.workload):
-        return  # a market draws its own upgrades
+    if version == LATEST_RULES or any(isinstance(load, Market) for load in scenario.workload):
+        return  # a `market` workload generates its own upgrades
     if not any(isinstance(load, Script) for load in scenario.workload):
         return
     genesis = make_genesis(scenario, keys)
@@ -29,14 +32,15 @@ def upgrade_warnings(scenario: Scenario) -> Iterator[str]:
         if isinstance(script, Script)
         for step in script.submissions(context_of(scenario, genesis, keys, index))
     )
-    for step, index in sorted(steps, key=lambda it: it[0].at_us):
+    for step, index in sorted(steps, key=lambda pair: pair[0].at_us):
         if step.expect_code not in ("", OK) or not (sent := decode(step.operation)):
             continue
-        needed = max((it for it, _ in refusals(genesis, step.party, sent)), default=0)
+        needed = max((since for since, _ in refusals(genesis, step.party, sent)), default=0)
         if needed > version:
             yield (
                 f"workload[{index}].{step.path}: this {step.type} of {step.party} needs rules "
                 f"version {needed}; set genesis.rules_version = {needed}, or send RULES_UPGRADE "
                 f"with version = {needed} before it"
             )
+        # Raising the version to `needed` keeps later steps from repeating the warning.
         version = max(version, sent.body.version if isinstance(sent.body, RulesUpgrade) else needed)

@@ -1,5 +1,8 @@
-"""Warns of opening balances that break their series' rules, which the ledger applies only later,
-and of parties that count as abroad only because they have no country."""
+"""Warns of opening balances that break the rules of their series (a bond or commodity).
+
+The ledger applies rules such as a maximum balance only to transactions, so it accepts such a
+genesis. Also warns of parties that count as foreign holders only because they have no country.
+"""
 
 from __future__ import annotations
 
@@ -84,7 +87,9 @@ def _breaches(series: Series, context: Context) -> Iterator[tuple[str, str]]:
         home = parties[owners[series.issuer_account]].country
         totals = {parties[id_]: total for id_, total in held.items()}
         yield from _exceeded_limits(series.rules.limits, home, totals, above)
-    for topic in rules.topics:  # A genesis has no claims, so those of later steps must do.
+    for topic in rules.topics:
+        # Holders need a claim (a certificate, such as of a KYC check) on each topic. A genesis has
+        # no claims, so those that later steps add count.
         claims = (
             body for _, body in outline(context, ("CLAIM_ADD",)) if isinstance(body, ClaimAdd)
         )
@@ -96,7 +101,8 @@ def _breaches(series: Series, context: Context) -> Iterator[tuple[str, str]]:
 def _exceeded_limits(
     limits: dict[str, int], home: str, totals: dict[Party, int], above: Callable[[int], str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield each exceeded limit on holders with a description. ``above`` words an amount."""
+    """Yield each exceeded limit on holders with a description. ``above`` formats "more than
+    AMOUNT". Limits that end in ``_e4`` are percentages in ten-thousandths."""
     tally, outstanding = count_holders(home, totals), sum(totals.values())
     allowed = outstanding * limits.get("max_abroad_e4", PER_100_E4) // PER_100_E4
     if tally.abroad > allowed:

@@ -1,4 +1,8 @@
-"""Advises the author of a variant whose declared order of leaders has no effect."""
+"""Warns the author of a protocol variant whose own order of leaders has no effect.
+
+A *variant* is a user's subclass of a built-in protocol, named as ``module:Class``. Its
+``DECLARATION`` may state who leads each view, but its replicas follow that only on request.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ def unused_order_warnings(scenario: Scenario) -> Iterator[str]:
     name = scenario.consensus.protocol
     try:
         written = getattr(find_protocol(name), "DECLARATION", None) if ":" in name else None
-    except ConfigurationError:  # an external protocol, or a stored run's
+    except ConfigurationError:  # It runs in another process, or a saved run's code is missing.
         return
     # ``declared`` has the order that is in force; ``rotating`` is the field's default.
     if written and written.leader not in (rotating, declared(scenario).leader):

@@ -1,4 +1,5 @@
-"""Warns of business that the ledger will refuse, because a party lacks the role or the licence."""
+"""Warns of bids, trades and payments that the ledger will refuse, because a bidder is no bank (role
+``dealer``) or an exchange (role ``vasp``) has no licence."""
 
 from __future__ import annotations
 
@@ -26,14 +27,14 @@ BUSINESS: Final = ("DVP_PROPOSE", "PAYMENT_QUEUE", *sorted(tx.TRANSFERS))
 
 def permission_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario, at most one of each kind for a party."""
-    if any(isinstance(it, Auction | Dvp | Log | Script) for it in scenario.workload):
+    if any(isinstance(load, Auction | Dvp | Log | Script) for load in scenario.workload):
         context = cheap_context(scenario)
         yield from _bidders_without_role(context)
         yield from _exchanges_without_licence(context)
 
 
 def _bidders_without_role(context: Context) -> Iterator[str]:
-    others = {it.id: it.role for it in context.genesis.parties if it.role != "dealer"}
+    others = {party.id: party.role for party in context.genesis.parties if party.role != "dealer"}
     for index, workload in enumerate(context.workloads):
         if not isinstance(workload, Auction):
             continue
@@ -47,12 +48,12 @@ def _exchanges_without_licence(context: Context) -> Iterator[str]:
     licences = _lasting_licences(context)
     if not licences:
         return
-    firms = {it.id: it.custodian or it.owner for it in context.genesis.accounts}
+    firms = {account.id: account.custodian or account.owner for account in context.genesis.accounts}
     for index, account, only_receives in _used_accounts(context):
         firm = firms.get(account, "")
         may_receive = licences.get(firm) in context.genesis.policies.custody_states
         if firm in licences and not (only_receives and may_receive):
-            del licences[firm]
+            del licences[firm]  # One warning for each firm is enough.
             is_listed = any(party.id == firm for party in context.stated_parties)
             remedy = f'add licence = "LICENSED" to "{firm}" in genesis.parties'
             if not is_listed:
@@ -66,7 +67,9 @@ def _exchanges_without_licence(context: Context) -> Iterator[str]:
 def _lasting_licences(context: Context) -> dict[str, str]:
     """The licence states of the exchanges that are not licensed, and that no step licenses."""
     exchanges = [party for party in context.genesis.parties if party.role == "vasp"]
-    licences: dict[str, str] = {it.id: it.licence for it in exchanges if it.licence != "LICENSED"}
+    licences: dict[str, str] = {
+        firm.id: firm.licence for firm in exchanges if firm.licence != "LICENSED"
+    }
     for workload in context.workloads:
         if isinstance(workload, Onboarding):
             for firm in workload.applicants(context):
@@ -97,7 +100,8 @@ def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
 
 
 def _first_rows(log: Log) -> tuple[LogRow, ...]:
-    """One row for each name in each of its parts, so that a long log isn't planned once more."""
+    """A sample of a log of deals: the first row for each name as payer and as payee, in trades and
+    in payments. It spares planning a long log once more."""
     rows: dict[tuple[str, str, bool], LogRow] = {}
     for row in log.rows:
         rows.setdefault(("from", row.from_, row.is_trade), row)

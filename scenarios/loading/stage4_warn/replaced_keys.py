@@ -1,4 +1,8 @@
-"""Warns of a party that still sends after a script's KEY_RECOVER has given it a derived key."""
+"""Warns of a party that still sends transactions after its key has been replaced.
+
+A scripted KEY_RECOVER that states no new key gets one derived from the seed. The party's simulated
+client goes on signing with the old key, so its requests are never answered.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from scenarios.workload.script import Script, derives_key
 
 
 def replaced_key_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield a warning for each such party, since its client can only sign with the old key."""
+    """Yield a warning for each party that sends after a KEY_RECOVER has replaced its key."""
     scripts = [workload for workload in scenario.workload if isinstance(workload, Script)]
     steps = (step for script in scripts for step in script.steps if derives_key(step, scripts))
     replaced_us: dict[str, int] = {}

@@ -1,4 +1,8 @@
-"""Warns of an exchange rate that a script and a ``days`` workload both fix, before schema 3."""
+"""Warns if a script and the ``days`` workload both set a currency's exchange rate on one day.
+
+The ledger accepts one rate a day. From schema 3 of the file format, ``days`` gives way to the
+script, so only older files get the warning.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ from scenarios.workload.script import Script
 
 def scripted_rate_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for the first rate of each ``days`` workload that a script also fixes."""
-    steps = (step for it in scenario.workload if isinstance(it, Script) for step in it.steps)
+    steps = (step for load in scenario.workload if isinstance(load, Script) for step in load.steps)
     if scenario.meanings.scripted_rates or all(step.tx != "FX_FIX" for step in steps):
         return
     context = cheap_context(scenario)

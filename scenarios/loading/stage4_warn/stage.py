@@ -1,4 +1,7 @@
-"""The stage that warns: it reports the options' notes, the data files and ``WARNINGS``.
+"""The last stage of loading: reports whatever a user should know about a valid scenario.
+
+That is: notes on the command's options, a summary of each data file that was read, and the results
+of the rules in ``WARNINGS``. A *shipped* scenario is one that comes with chainsim.
 
 A new rule in ``WARNINGS`` yields ``AdviceText``, and a reader of data files gives new advice with
 ``FileSummary.recommend``. Plain strings and ``Advisory`` are the warnings of earlier releases,
@@ -64,6 +67,7 @@ def warn(valid: Valid, report: Report) -> None:
     warnings = [warning for rule in WARNINGS for warning in rule(valid)]
 
     def report_as_written(texts: Iterable[str]) -> None:
+        """Report texts, with field paths as the user wrote them before shorthands were expanded."""
         for text in texts:
             report(valid.expanded.short.written_path(text))
 
@@ -80,8 +84,8 @@ def warn(valid: Valid, report: Report) -> None:
 
 
 def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> None:
-    """Add what depends on the run: how a log's rows are placed in it, the gaps of its calendars,
-    and the warnings that concern its dates."""
+    """Add to the data files' summaries what depends on the whole scenario: where a log's rows fall
+    in the run, which closing days a calendar may lack, and the warnings about the run's dates."""
     if not summaries:
         return
     by_field = {summary.field: summary for summary in summaries}
@@ -96,7 +100,8 @@ def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> Non
 
 
 def _loosely_matched_names(valid: Valid) -> Iterator[str]:
-    """Warn of loose matches in the scenario's own rows. A data file's summary lists its own."""
+    """Warn of names in a log's inline rows that match a party only approximately. For rows from a
+    data file, the file's summary does that."""
     for index, workload in enumerate(valid.scenario.workload):
         path = f"workload[{index}].rows"
         if not isinstance(workload, Log) or path in valid.expanded.data_files.fields:
@@ -106,6 +111,7 @@ def _loosely_matched_names(valid: Valid) -> Iterator[str]:
 
 
 def _earlier_amounts(valid: Valid) -> Iterator[str]:
+    """Warn of amounts that an earlier release read in another way."""
     if warning := valid.expanded.earlier.warning():
         yield warning
 
@@ -128,7 +134,8 @@ def _high_loss(valid: Valid) -> Iterator[str]:
 
 
 def _estimated_idle_time(valid: Valid) -> Iterator[str]:
-    """Warn if unreliable links make the skipped idle time of a long run an estimate."""
+    """Warn if a long run skips its idle time although its links are unreliable. No message is lost
+    during the skipped time, so the results are an estimate."""
     scenario = valid.scenario
     links: list[Network | Link] = [fault for fault in scenario.faults if isinstance(fault, Link)]
     links.append(scenario.network)
@@ -160,6 +167,7 @@ def _opening_holdings(valid: Valid) -> Iterator[str]:
 
 
 def _short_days(valid: Valid) -> Iterable[str]:
+    """Warn of clock times in a scenario whose days, by an old default, are shorter than 24 h."""
     if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
         return ()
     read = valid.read
@@ -177,7 +185,7 @@ def _backlog(valid: Valid) -> Iterator[str]:
 
 
 def _unless_stored(rule: WarningRule) -> WarningRule:
-    """Skip a rule for the scenario of a run folder, which no user typed."""
+    """Wrap a rule so that it skips the copy of a scenario that a run has saved."""
     return lambda valid: () if valid.read.request.is_stored else rule(valid)
 
 

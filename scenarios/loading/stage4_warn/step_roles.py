@@ -1,9 +1,11 @@
-"""Warns of the verbs that the roles of their parties can never allow.
+"""Warns of verbs (a scenario's actions, such as ``sell``) that their parties' roles never allow.
 
 Senders and co-signers are checked against the ledger's table of access. Four further rules are in
 the ledger's handlers: custodians register only investors and authorities all others, only its
-issuer offers a series, the ministry trades no debt, and a trade has two sides. Licences and seats
-change during a run, so they are not judged here.
+issuer offers a series, the ministry trades no debt, and a trade has two sides. Licences and the
+validator set change during a run, so they are not judged here.
+
+Ledger roles: ``pvara`` is the licensor, ``sbp`` the central bank, and ``mof`` the ministry.
 """
 
 from __future__ import annotations
@@ -34,20 +36,23 @@ _REGISTRARS: Final = ("pvara", "sbp")
 
 
 def role_warnings(context: Context, names: Names, plan: Iterable[Submission]) -> Iterator[Advisory]:
-    """Yield a warning for each such verb of ``plan``, unless it has an ``expect_code``."""
+    """Yield a warning for each verb of ``plan`` that can never succeed, unless it has an
+    ``expect_code``."""
     steps: dict[PlannedVerb, list[Submission]] = defaultdict(list)
     for step in plan:
         assert step.verb is not None
         steps[step.verb].append(step)
     roles = _Roles(context, names)
-    for verb, own in steps.items():
+    for verb, own_steps in steps.items():
         spec = verb.spec
         if spec.expect_code is not None or spec.admit or spec.expel:
             continue
         # A repetition sends nothing, and has the outcome of the first verb with its reference.
-        sent = steps[verb.first] if verb.first and not verb.is_conflict else own
+        sent = steps[verb.first] if verb.first and not verb.is_conflict else own_steps
         if problem := next(roles.problems(sent), ""):
-            yield Advisory(f'"{spec}" ({spec.origin or own[0].path}) can never succeed: {problem}')
+            yield Advisory(
+                f'"{spec}" ({spec.origin or own_steps[0].path}) can never succeed: {problem}'
+            )
 
 
 class _Roles:
@@ -63,6 +68,7 @@ class _Roles:
             yield from filter(None, map(check, steps))
 
     def _sender(self, step: Submission) -> str:
+        """The reason why a step's sender may not send it; empty if it may."""
         role = self._names.roles[step.party]
         if self._may_send(role, step.type) or self._may_mint(step):
             return ""
@@ -82,7 +88,7 @@ class _Roles:
         body = body_of(step)
         if not isinstance(body, tx.CashMint | tx.CashBurn):
             return False
-        if self._has_market:  # It draws its minters during the planning.
+        if self._has_market:  # A `market` workload picks its minters at random.
             return self._names.roles[step.party] in CUSTODIANS
         grants = (grant for grant in self._grants if isinstance(grant, tx.MinterAuthorise))
         return any(
@@ -90,6 +96,7 @@ class _Roles:
         )
 
     def _terms(self, step: Submission) -> str:
+        """The reason why one of the handlers' four rules forbids a step; empty if none does."""
         names = self._names
         match body_of(step):
             case tx.PartyRegister(role=role) if role != "investor":
@@ -112,6 +119,7 @@ class _Roles:
         return ""
 
     def _cosigner(self, step: Submission) -> str:
+        """The reason why a step's co-signers won't do; empty if they will."""
         row = row_for(step.type, self._names.roles[step.party])
         # The planner itself supplies the co-signers that the table doesn't name by role.
         if row is None or row.co_signers not in ROLES:

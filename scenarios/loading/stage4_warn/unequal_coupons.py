@@ -22,7 +22,8 @@ ACTUAL_DAYS: Final = ("ACT/365", "ACT/360")
 
 
 def unequal_coupon_warnings(scenario: Scenario, context: Context) -> Iterator[str]:
-    """Yield one warning for each day count, with the series that leave ``equal_coupons`` open."""
+    """Yield one warning for each day count, naming the series that don't state
+    ``equal_coupons``."""
     specs = merged(scenario).series
     confirmed = {spec.id for spec in specs if spec.terms and spec.terms.equal_coupons is False}
     places = {spec.id: f"genesis.series[{n}]" for n, spec in enumerate(scenario.genesis.series)}
@@ -39,7 +40,8 @@ def unequal_coupon_warnings(scenario: Scenario, context: Context) -> Iterator[st
 
 
 def _is_doubtful(series: Series) -> bool:
-    """Whether ``equal_coupons`` would change a coupon, and neither series nor preset decides."""
+    """Whether ``equal_coupons`` would change a coupon, and neither the series nor the defaults of
+    its instrument (the preset) settle the matter."""
     terms, preset = conventions(series), PRESETS[series.instrument].conventions
     is_stated = series.terms and series.terms.equal_coupons is not msgspec.UNSET
     if is_stated or preset.day_count in ACTUAL_DAYS or terms.coupon_type != "fixed":

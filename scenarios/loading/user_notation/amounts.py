@@ -1,8 +1,10 @@
-"""Rewrites amounts, quantities and prices, by the scenario's currencies, tokens and series.
+"""Rewrites the amounts, quantities and prices that a user typed into the loader's plain notation.
 
-A face value in major units, like ``"1000.00 RTB-31"`` or ``"1000 PHP RTB-31"``, becomes minor units
-of the series, whose currency must match. A token's ``"1.63 USDC"`` also becomes minor units:
-``"163 USDC"``.
+It works on the *document*, the scenario's parsed TOML, in which a *path* such as
+``workload[0].target`` names a value. A *series* is a bond or commodity, and a *token* a currency
+that the scenario defines. A face value in major units, like ``"1000.00 RTB-31"`` or
+``"1000 PHP RTB-31"``, becomes minor units of the series, whose currency must match. A token's
+``"1.63 USDC"`` also becomes minor units: ``"163 USDC"``.
 """
 
 from __future__ import annotations
@@ -53,8 +55,9 @@ class AmountNotation:
         imported_rows: tuple[str, ...],
         typed_balances: int,
     ) -> None:
-        """The paths of values from data files begin with one of ``imported_rows``. The balances of
-        a list of participants follow the ``typed_balances`` of ``genesis.balances``."""
+        """``series_places`` has the decimal places of each series. The paths of values from data
+        files begin with one of ``imported_rows``. The first ``typed_balances`` entries of
+        ``genesis.balances`` are the user's; the rest came from a file of participants."""
         self._typed_balances: Final = typed_balances
         self.doubts: Final[dict[str, str]] = {}
         """Path -> why the amount that was typed there misleads."""
@@ -76,7 +79,7 @@ class AmountNotation:
             amount, currency = face
             self._faces.setdefault((amount.asset, currency), (path, value))
             return show_amount(amount)
-        # ``from_minor`` has converted the amounts of series that are named like currencies.
+        # A series that is named like a currency is left out: ``from_minor`` has converted those.
         if (series := with_point(value)) in self._places and series not in CURRENCIES:
             major = self._amounts.amount(value)
             if value == typed:
@@ -102,7 +105,7 @@ class AmountNotation:
         return value
 
     def rewrite_verbs(self) -> Iterator[ScenarioError]:
-        """Rewrite the amounts of verbs in place, and yield the errors."""
+        """Rewrite the amounts of verbs (actions such as ``pay``) in place, and yield the errors."""
         for path, step in placed_steps(self._document):
             for key in _amount_keys(step):
                 try:
@@ -167,6 +170,7 @@ class AmountNotation:
         return int(balance[1]) >= self._typed_balances
 
     def _plain_amount(self, typed: str, path: str) -> str:
+        """Normalise a typed amount. A bare weight, like "50 oz", gets its table's commodity."""
         if self._amounts.lacks_commodity(typed) and not path.startswith(self._literal_bodies):
             typed = f"{typed} {self._commodity_at(path)}".rstrip()
         text = self._amounts.plain(typed)
@@ -179,8 +183,8 @@ class AmountNotation:
 
     @cached_property
     def _literal_bodies(self) -> tuple[str, ...]:
-        """The paths of the bodies in which "50 oz" stays an asset called oz: the first rules ignore
-        that word, and a step may state a wrong one on purpose."""
+        """The paths of the scripted transactions in which "50 oz" stays an asset called oz. Version
+        1 of the ledger's rules ignores that word, and a step may state a wrong asset on purpose."""
         is_ignored = has_first_rules(self._document.get("genesis"))
         return tuple(
             f"{path}.body"

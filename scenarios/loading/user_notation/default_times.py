@@ -1,7 +1,8 @@
-"""Sets the omitted times of a scenario's workloads: the first day's start, and times that must fall
-within opening hours.
+"""Fills in the times that a scenario's workloads leave out, such as ``start`` and ``stop``.
 
-The loaded scenario states them like any other time, so a stored copy of it plans the same.
+The fields' own defaults assume a short simulated day that is always open. If the market has opening
+hours, they are moved into those hours. This happens in the parsed TOML, so the loaded scenario
+states them like any other time, and a saved copy of it plans the same.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ FROM_MIDNIGHT: Final = {
 """For each kind of workload, the time fields that count from the start of a day. Their defaults are
 shifted all together or not at all, which keeps their order."""
 STARTS_LATER: Final = ("offer", "onboarding")
-"""The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
+"""The kinds of workload whose default ``start`` counts from the market's opening."""
 DAILY: Final = ("days", "coupons", "commodity", "market")
 """The kinds of workload whose ``start`` is the beginning of the first business day."""
 SENDING_TIMES: Final = {
@@ -39,14 +40,14 @@ SENDING_TIMES: Final = {
 
 
 def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> None:
-    """Let the first day begin with the run, in each workload for whose path ``is_meant`` holds."""
+    """Default the ``start`` of each daily workload to 0, if ``is_meant`` is true for its path."""
     for path, table in placed_tables(document, "workload"):
         if table.get("kind") in DAILY and is_meant(path):
             table.setdefault("start", "0s")
 
 
 def stop_at_end(document: dict[str, Any]) -> None:
-    """Let ``trades`` go on to the end of the run, also without opening hours."""
+    """Default the ``stop`` of each ``trades`` workload to the end of the run."""
     for table in tables(document, "workload"):
         if table.get("kind") == "trades" and "duration" in document:
             table.setdefault("stop", document["duration"])
@@ -65,8 +66,9 @@ def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
     usual_us, offset_us = Calendar().day, OpeningHours(text, days.day_us).of_day(0)[0]
 
     def after(since_us: int, kind: str, name: str) -> str:
+        """A time as text: ``since_us`` plus the default of a field, scaled down to short hours."""
         [default_us] = (
-            it.default for it in msgspec.structs.fields(WORKLOADS[kind]) if it.name == name
+            field.default for field in msgspec.structs.fields(WORKLOADS[kind]) if field.name == name
         )
         return f"{since_us + default_us * min(usual_us, closes_us - opens_us) // usual_us}us"
 

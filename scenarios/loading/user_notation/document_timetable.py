@@ -1,4 +1,8 @@
-"""Finds the timetable of a document before it is converted, so that its dates can be placed."""
+"""Builds a scenario's timetable from its parsed TOML (the *document*), before that is validated.
+
+The timetable maps dates to the simulator's time. The loader needs it early, to convert the dates
+that users write in place of durations.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +32,9 @@ MIDNIGHT: Final = "00:00"
 
 
 def document_timetable(document: Raw) -> Timetable | None:
-    """The timetable; None if the calendar is invalid. Openings may be dates themselves, so a
-    first pass finds the business days, and a second places those openings on regular days."""
+    """The document's timetable; None if its calendar is invalid."""
+    # The times at which days open may themselves be written as dates. So a first pass finds only
+    # the business days, and a second converts those dates as if all days had the same length.
     dates = _read_timetable(document, lambda _: 0)
     if dates is None:
         return None
@@ -41,6 +46,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     """Convert only the parts of a document that determine its timetable."""
 
     def plain(unit: str, value: Any, _path: str) -> Any:
+        """Replace a date by a duration, and an invalid one by "0s"."""
         with suppress(UnitError):  # the conversion of the whole document reports it
             return (
                 f"{time_of(moment)}us"
@@ -53,8 +59,13 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     if isinstance(genesis, dict):
         dated = ("include", "calendar", "weekend", "fx")
         genesis = {key: genesis[key] for key in dated if key in genesis}
-    steps = [it for _, it in placed_steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
-    openers = (it for it in tables(document, "workload") if it.get("kind") in ("days", "market"))
+    steps = [
+        step for _, step in placed_steps(document) if step.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")
+    ]
+    openers = (
+        load for load in tables(document, "workload") if load.get("kind") in ("days", "market")
+    )
+    # A minimal scenario with only those parts.
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
     part["schema"] = Meanings.of(document).version
     given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
@@ -67,7 +78,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     calendar = scenario.genesis.calendar
     if isinstance(calendar, str) and calendar not in shipped_calendars():
         return None
-    if any(not it.path.startswith("workload") for it in converter.errors):
+    if any(not error.path.startswith("workload") for error in converter.errors):
         return None
     if (
         not scenario.calendar.day

@@ -1,8 +1,9 @@
 """Rewrites the values whose meaning depends on the rest of the scenario.
 
-``Notation`` hands each value to the notation of its unit: ``times``, ``amounts`` or
-``percentages``. A loaded scenario contains only the rewritten values, so no later stage knows these
-notations.
+For example, a date becomes a duration since the run's start, which depends on the calendar.
+``Notation`` hands each value of the *document* (the parsed TOML) to the module for its unit:
+``times``, ``amounts`` or ``percentages``. A loaded scenario contains only the rewritten values, so
+no later stage of loading knows these notations.
 """
 
 from __future__ import annotations
@@ -47,8 +48,9 @@ class Notation:
         imported: Collection[str],
         typed_balances: int = 0,
     ) -> None:
-        """``imported`` are the paths of the arrays that were read from data files. The balances of
-        a list of participants follow the ``typed_balances`` of ``genesis.balances``."""
+        """``series_places`` has the decimal places of each bond and commodity. ``imported`` are the
+        paths of the arrays that were read from data files. The first ``typed_balances`` entries of
+        ``genesis.balances`` are the user's; the rest came from a file of participants."""
         imported_rows = tuple(f"{path}[" for path in imported)
         self._document: Final = document
         self.times: Final = TimeNotation(document)
@@ -70,7 +72,8 @@ class Notation:
         return value
 
     def rewrite_bodies(self) -> list[ScenarioError]:
-        """Rewrite the bodies of script steps, which have the ledger's types, in place."""
+        """Rewrite, in place, the values in the transactions that scripts spell out. Return the
+        errors."""
         errors: list[ScenarioError] = []
 
         def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
@@ -82,7 +85,8 @@ class Notation:
                 return self.plain(unit, value, path)
             except UnitError as error:
                 errors.append(ScenarioError(path, f"{error}, got {quoted(value)}"))
-                return "0s" if unit == "time" else "1 PKR"  # avoids a second error
+                # A valid stand-in avoids a second error about the same value.
+                return "0s" if unit == "time" else "1 PKR"
 
         for path, step in placed_steps(self._document):
             if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
@@ -96,8 +100,12 @@ class Notation:
 
 
 def rewrite_early(document: Raw) -> None:
-    """Rewrite, in place, the typed values that are read before ``Notation`` or without it. A
-    denomination gives its series a currency, and a file of bids is compared with the target."""
+    """Rewrite, in place, the values that the loader reads before ``Notation`` exists, or without
+    it.
+
+    For example, a denomination gives its series a currency, and a file of bids is compared with its
+    auction's target.
+    """
     genesis = document.get("genesis")
     fields = [(step.get("body"), "denomination") for _, step in placed_steps(document)]
     fields += [(series, "denomination") for series in tables(genesis, "series")]

@@ -1,4 +1,7 @@
-"""Rewrites percentages, and warns of those that were probably meant as fractions."""
+"""Rewrites a scenario's percentages, and warns of those that were probably meant as fractions.
+
+A bare number counts as percent, so ``coupon = 0.05`` is 0.05 %, where the user may have meant 5 %.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,8 @@ class PercentNotation:
         self._fractions: Final[dict[str, Decimal]] = {}
         """Path -> a number of percent so small that it was probably meant as a fraction."""
         self._in_percent: Final[set[str]] = set()
-        """The paths of auctions, or single rates, that a negative yield shows to be in percent."""
+        """The paths of the auctions, or single rates, that get no warning: they have a yield so
+        negative that it can't be a fraction."""
 
     def plain(self, value: Any, path: str) -> Any:
         """The number of percent, without its percent sign."""

@@ -1,4 +1,8 @@
-"""Writes a loaded scenario as TOML that loads as an equal scenario."""
+"""Writes a loaded scenario back as TOML, which loads as an equal scenario.
+
+``resolved_toml`` states every value, and ``brief_toml`` omits defaults. Some defaults depend on the
+version of the file format, whose effects are the flags in ``scenario.meanings``.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ def brief_toml(scenario: Scenario) -> str:
     document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
     genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
     document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
+    # Validators get the scenario's cities in turn, so a city that fits that rotation is omitted.
     rotation = cycle(scenario.cities or [DEFAULT_NODE_CITY])
     for table, validator in zip(document["validators"], scenario.validators, strict=True):
         if scenario.meanings.stated_cities and not scenario.cities:
@@ -51,7 +56,7 @@ def brief_toml(scenario: Scenario) -> str:
         document["validators"] = len(scenario.validators)
     elif not has_assets(scenario):
         document["validators"] = tuple(document["validators"])  # on one line
-    if scenario.meanings.real_clock:  # its defaults are not those of the structs
+    if scenario.meanings.real_clock:  # This format's defaults differ from those of the structs.
         document.setdefault("calendar", {})["day"] = show_duration(scenario.calendar.day)
         for table, workload in zip(document.get("workload", ()), scenario.workload, strict=True):
             if isinstance(workload, Days | Coupons | Commodity | Market):
@@ -70,7 +75,7 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     decimals = decimals_of(scenario)
     amounts = None
     if scenario.meanings.explicit_amounts:
-        scripts = [to_document(it) for it in scenario.workload if isinstance(it, Script)]
+        scripts = [to_document(load) for load in scenario.workload if isinstance(load, Script)]
         amounts = amounts_of({"genesis": to_document(scenario.genesis), "workload": scripts})
 
     def in_major_units(text: str, tokens: Decimals = decimals) -> str:
@@ -78,8 +83,9 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
 
     money = in_major_units if decimals or amounts else None
     document: Raw = to_document(scenario, brief=brief, money=money)
-    if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
-        document["workload"] = [to_document(it, money=money) for it in scenario.workload]
+    # With opening hours, workloads get other default times, so all their fields are written.
+    if brief and scenario.calendar.hours and scenario.workload:
+        document["workload"] = [to_document(load, money=money) for load in scenario.workload]
     if scenario.meanings.stated_cities:  # A default city must not become a stated one.
         nodes = (*document["validators"], *document.get("observers", ()))
         for table, node in zip(nodes, (*scenario.validators, *scenario.observers), strict=True):

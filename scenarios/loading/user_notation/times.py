@@ -1,4 +1,9 @@
-"""Rewrites dates and clock times as virtual times, by the scenario's timetable."""
+"""Rewrites the dates and clock times in a scenario as durations since the start of the run.
+
+It works on the *document*, the parsed TOML, in which a *path* such as ``workload[0].start`` names a
+value. The scenario's timetable says when each business day begins. A *bare* clock time, such as
+``"09:30"`` without a date, is on the first day.
+"""
 
 from __future__ import annotations
 
@@ -65,12 +70,13 @@ class TimeNotation:
     def bare_clock_problems(
         self, scenario: Scenario, written_path: Callable[[str], str]
     ) -> Iterator[ScenarioError]:
-        """Report the clock times without a date in or below a step of a later day. They would be
-        on the first day, but read as if they were on that later one."""
+        """Report each bare clock time in a step that is on a later day, or is listed after such a
+        step. The time would be on the first day, but reads as if it were on the later one."""
         days = self._timetable if self._bare_clocks else None
         if days is None:
             return
-        # The steps of one array in the file may now be in a script and among the verbs.
+        # The loader may have split one array of steps between a script and a `verbs` workload, so
+        # steps are grouped by the array as written: array -> (index, day) of its first later step.
         first_later: dict[str, tuple[int, datetime.date]] = {}
         for path, at_us in _step_times(scenario):
             if (day := days.date_at(at_us)) > days.first:
@@ -141,7 +147,9 @@ class TimeNotation:
     def _openings(self) -> dict[str, Any]:
         """The paths of the fields that open a business day, each with its date if it states one."""
         loads = placed_tables(self._document, "workload")
-        starts = (f"{path}.start" for path, it in loads if it.get("kind") in ("days", "market"))
+        starts = (
+            f"{path}.start" for path, table in loads if table.get("kind") in ("days", "market")
+        )
         return dict.fromkeys(starts) | {
             f"{path}.at": step["body"].get("date")
             for path, step in placed_steps(self._document)

@@ -1,6 +1,8 @@
-"""Rewrites the amounts of verbs, such as "Rs 5 crore", in the plain notation that is planned.
+"""Rewrites the amounts of verbs, such as "Rs 5 crore", in the plain notation that the planner
+reads.
 
-As under schema 5, a misleading amount is an error, whatever the scenario's schema is.
+A *verb* is an action such as ``pay``, in a file or typed into a running network. An amount that
+could be misread is always an error here, even if the file's format would only warn of it elsewhere.
 """
 
 from __future__ import annotations
@@ -19,8 +21,11 @@ from scenarios.verbs.table import VERBS
 
 
 def amounts_of(names: Names, *, comma_thousands: bool = False) -> TypedAmounts:
-    """The reader of the amounts of a market. ``comma_thousands`` is its schema's meaning."""
-    precious = [id_ for id_, it in names.series.items() if commodity_unit(it.metal, None) == OUNCES]
+    """A parser for the amounts of a market. ``comma_thousands`` says whether the scenario's format
+    reads a comma as a separator of thousands."""
+    precious = [
+        id_ for id_, series in names.series.items() if commodity_unit(series.metal, None) == OUNCES
+    ]
     return TypedAmounts(
         names.currencies,
         names.tokens,
@@ -50,7 +55,8 @@ def plain_verb(amounts: TypedAmounts, verb: Verb) -> Verb:
 
 
 def price_warning(names: Names, verb: Verb) -> str:
-    """A warning if a plain verb issues debt at a price that is far from 100; otherwise ""."""
+    """A warning if a verb, whose amounts are plain, issues debt at a price far from 100; else
+    ""."""
     if verb.issue is None or verb.price is None:
         return ""
     series = names.series.get(names.money(verb.issue, "issue").asset)

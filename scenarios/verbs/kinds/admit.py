@@ -1,4 +1,4 @@
-"""``admit``: makes a party, an observer or a new name a validator."""
+"""The verb (scenario action) ``admit``: makes a party, an observer or a new node a validator."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from scenarios.verbs.parts import Part
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
+    """The validators' vote on the node, after its registration if it is not yet a party."""
     governance, verb, node = planning.governance, request.verb, request.verb.subject
     register = governance.seats_at(verb, request.at_us)
     parts = []
@@ -18,7 +19,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         # No other verb registers a party that is only a node.
         parts.append(governance.registration(verb, "validator", None))
     if node in register.members:
-        # Either the ledger refuses this, or the last admission failed and left its key unused.
+        # The plan takes the node for a validator already. Either the ledger refuses this vote, or
+        # the last admission failed. Then its voting key is still unused, so offer that key again.
         register.keys_used[node] -= 1
     return [*parts, governance.vote(verb, "add", register)]
 

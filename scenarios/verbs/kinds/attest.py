@@ -1,4 +1,4 @@
-"""``attest``: a vault reports the stock of a commodity that it holds now."""
+"""The verb (scenario action) ``attest``: a vault reports how much of a commodity it holds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``expel``: removes a validator, whose node still follows the chain."""
+"""The verb (scenario action) ``expel``: removes a validator, whose node still follows the chain."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from scenarios.verbs.parts import Part
 def _parts(planning: Planning, request: Request) -> list[Part]:
     governance, verb = planning.governance, request.verb
     register = governance.seats_at(verb, request.at_us)
-    governance.party(verb.subject, "expel")
+    governance.party(verb.subject, "expel")  # Raises unless the name is a party's.
     return [governance.vote(verb, "remove", register)]
 
 

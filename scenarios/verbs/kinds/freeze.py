@@ -1,4 +1,4 @@
-"""``freeze``: stops the payments of a party or an account."""
+"""The verb (scenario action) ``freeze``: an authority stops a party's or an account's payments."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``halt``: stops the trading in one series."""
+"""The verb (scenario action) ``halt``: two authorities stop the trading in a bond or commodity."""
 
 from __future__ import annotations
 

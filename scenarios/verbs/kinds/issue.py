@@ -1,4 +1,4 @@
-"""``issue``: creates cash, a commodity or debt.
+"""The verb (scenario action) ``issue``: creates cash, a commodity or debt.
 
 An issue depends on earlier ones, so ``scenarios.verbs.issues`` expands all those of a run.
 """

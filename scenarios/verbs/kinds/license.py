@@ -1,4 +1,9 @@
-"""``license``: every stage of a licence that an exchange may lack, and its first account."""
+"""The verb (scenario action) ``license``: takes an exchange through the stages of its licence, and
+opens its first account.
+
+``as = "noc"`` grants only the first stage, a no-objection certificate. Ledger roles: ``pvara`` is
+the licensor, ``secp`` the company registrar, and ``mof`` the ministry of finance.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +19,8 @@ from scenarios.verbs.spec import VerbError
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
+    """A transaction for each stage that the exchange lacks at genesis. The run skips those that
+    have been done by then."""
     names, governance, verb = planning.names, planning.governance, request.verb
     firm, grade = governance.exchange(verb), (verb.as_ or "full").lower()
     licensor, stages = authority(names, verb, "pvara"), licensing(firm)

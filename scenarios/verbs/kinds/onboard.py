@@ -1,4 +1,5 @@
-"""``onboard``: registers an investor, a bank, an exchange or a registrar."""
+"""The verb (scenario action) ``onboard``: registers an investor, a bank, an exchange or a
+registrar, and opens the first account of an investor or a bank (role ``dealer``)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""``pay``: a transfer of any asset, which settles at once and never queues."""
+"""The verb ``pay``: a transfer of any asset, which settles at once and never queues.
+
+A *verb* is one action in a scenario, written as a user would say it::
+
+    { pay = "10 USD", from = "alice", to = "bob" }
+
+``PAY`` declares the verb, and ``_parts`` turns it into the ledger's terms: a TRANSFER of 1,000
+cents from the account ``alice/cash`` to ``bob/cash``, which Alice sends. Nothing is signed or sent
+here. ``scenarios.verbs.planner`` gives the transaction its time, and in the run the dispatcher
+hands it to Alice's client.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +22,15 @@ from scenarios.verbs.parts import Part, travel_hash
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
+    """The transactions (*parts*) of a payment: a single transfer."""
     verb = request.verb
+    # Users name parties and decimal amounts, but the ledger takes only accounts and whole minor
+    # units, so that every validator computes the same balances. The sender is the owner of the
+    # paying account. Its balance isn't checked here: only the ledger knows what is left when the
+    # transfer executes.
     sender, body = planning.names.payment(verb, tx.Transfer)
+    # The travel rule requires the details of payer and payee for a large payment between exchanges.
+    # Every validator can read a transaction, so only their hash goes into it.
     if verb.travel_data is not None:
         body = replace(body, travel_hash=travel_hash(verb.travel_data))
     return [Part(sender, body)]
@@ -22,12 +39,16 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
 PAY: Final = VerbKind(
     name="pay",
     noun="payment",
+    # The word after `pay` is an amount.
     subject="AMOUNT",
     required=("from_", "to"),
     optional=("reference", "travel_data"),
     example="{amount} from {payer} to {payee}",
     transactions=(Sent(tx.Transfer),),
+    # A payment's `reference` (its idempotency key) belongs to the party in `from`, so two payers
+    # can use the same one.
     owner=giver,
     parts=_parts,
+    # Summaries call a transfer a "payment" if only verbs made such transfers.
     settlements=("transfer",),
 )

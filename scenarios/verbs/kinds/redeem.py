@@ -1,4 +1,8 @@
-"""``redeem``: the withdrawal of cash or of a commodity from the ledger."""
+"""The verb (scenario action) ``redeem``: withdraws cash or a commodity from the ledger.
+
+The central bank burns cash, and the owner co-signs. The owner redeems a commodity, and the vault
+co-signs.
+"""
 
 from __future__ import annotations
 

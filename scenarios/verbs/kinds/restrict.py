@@ -1,4 +1,5 @@
-"""``restrict``: sets or lifts the limits on the holders of a series."""
+"""The verb (scenario action) ``restrict``: sets or lifts limits on who may hold a bond or
+commodity. The issuer sends it, and the central bank (role ``sbp``) co-signs."""
 
 from __future__ import annotations
 

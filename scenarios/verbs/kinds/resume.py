@@ -1,4 +1,4 @@
-"""``resume``: lifts a ``halt``."""
+"""The verb (scenario action) ``resume``: restarts the trading that a ``halt`` has stopped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""``revoke``: ends the licence of an exchange for good, by way of a suspension."""
+"""The verb (scenario action) ``revoke``: the licensor (role ``pvara``) ends an exchange's licence
+for good. The ledger revokes only a suspended licence, so the verb suspends it first."""
 
 from __future__ import annotations
 
@@ -15,7 +16,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     licensor = authority(planning.names, request.verb, "pvara")
     bodies = list(withdrawal(firm))
     if planning.governance.at_start.may_apply(firm):
-        # It may have only a no-objection certificate by then.
+        # The exchange may have only the preliminary no-objection certificate by then, which lapses
+        # instead. The run skips the transactions that don't apply.
         bodies.insert(0, tx.LicenceSet(party=firm, state="LAPSED"))
     return [Part(licensor, body) for body in bodies]
 

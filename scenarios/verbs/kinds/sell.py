@@ -1,4 +1,8 @@
-"""``sell``: the proposal, the acceptance and the settlement of a trade."""
+"""The verb (scenario action) ``sell``: a trade with delivery versus payment (DvP).
+
+The seller proposes, the buyer accepts, and the seller settles, which exchanges goods and cash in
+one step. If the verb fails half-way, the ``undo`` transactions cancel the trade.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""``suspend``: stops the business of an exchange and its customers, until a ``license``."""
+"""The verb (scenario action) ``suspend``: the licensor (role ``pvara``) stops the business of an
+exchange and its customers, until the verb ``license`` reinstates it."""
 
 from __future__ import annotations
 

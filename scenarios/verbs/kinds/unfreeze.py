@@ -1,4 +1,4 @@
-"""``unfreeze``: lifts the order of a ``freeze``."""
+"""The verb (scenario action) ``unfreeze``: releases a party or an account from a ``freeze``."""
 
 from __future__ import annotations
 
