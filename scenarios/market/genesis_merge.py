@@ -98,15 +98,15 @@ def stated_fields(table: msgspec.Struct) -> dict[str, Any]:
 
 def merged(scenario: Scenario) -> GenesisSpec:
     """The scenario's genesis section merged over the one that it includes."""
-    own = scenario.genesis
+    stated = scenario.genesis
     for section, spec in _LATEST_MERGE:
-        if section is own:
+        if section is stated:
             return spec
-    below = shipped_genesis(own.include if own.include in shipped_geneses() else NOTHING)
-    spec = overlay(below, own)
-    if own.balances:
-        spec = _with_balances(spec, own.balances)
-    _LATEST_MERGE[:] = [(own, spec)]
+    below = shipped_genesis(stated.include if stated.include in shipped_geneses() else NOTHING)
+    spec = overlay(below, stated)
+    if stated.balances:
+        spec = _with_balances(spec, stated.balances)
+    _LATEST_MERGE[:] = [(stated, spec)]
     return spec
 
 

@@ -111,10 +111,10 @@ def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
 def stated_cities(scenario: Scenario) -> list[str]:
     """The cities that the scenario or its files give to nodes and parties, the validators' first.
     Defaults and the cities of an included genesis are left out."""
-    own = scenario.genesis
+    genesis = scenario.genesis
     cities: list[str | None] = [*node_cities(scenario).values()]
-    cities += (party.city for party in own.parties)
-    cities += (crowd.city for crowd in own.crowds)
+    cities += (party.city for party in genesis.parties)
+    cities += (crowd.city for crowd in genesis.crowds)
     stated = list(dict.fromkeys(filter(None, cities)))
     # Before schema 4 of the file format, a saved scenario states the default city like any other.
     may_be_default = not (scenario.meanings.stated_cities or scenario.cities)
@@ -136,8 +136,8 @@ def party_cities(scenario: Scenario) -> dict[str, str | None]:
     cities = {party.id: party.city or nodes.get(party.id) for party in spec.parties}
     if scenario.meanings.stated_cities:
         # A validator's city overrides that of an included genesis, but not the scenario's own.
-        own = entries("", scenario.genesis.parties, PartySpec)
-        cities |= nodes | {party.id: party.city for _, party in own if party.city}
+        listed = entries("", scenario.genesis.parties, PartySpec)
+        cities |= nodes | {party.id: party.city for _, party in listed if party.city}
     for crowd in filter(whole, spec.crowds):
         cities |= dict.fromkeys(investors(crowd), crowd.city or cities.get(crowd.custodian or ""))
     if known := _known_cities(scenario):

@@ -34,8 +34,8 @@ def entry_nodes(scenario: Scenario) -> EntryNodes:
     default = (scenario.clients and scenario.clients.via) or ()
     if default == NEAREST:
         default = tuple(node.id for node in ledger_nodes(scenario))
-    own = {party.id: party.via for party in scenario.genesis.parties if party.via is not None}
-    return EntryNodes(tuple(default), own)
+    by_party = {party.id: party.via for party in scenario.genesis.parties if party.via is not None}
+    return EntryNodes(tuple(default), by_party)
 
 
 def without_lost_entry_nodes(scenario: Scenario) -> Scenario:

@@ -271,7 +271,7 @@ class _Placer:
         self._trades: Final[dict[str, tuple[Debit, ...]]] = {}
         """The two legs of each proposed trade."""
         self._moved_us: Final[dict[str, int]] = {}
-        """By account: the time of the last move that names it."""
+        """Account -> the time of the last move that names it."""
 
     def instant(self, steps: list[Submission]) -> list[Place | None]:
         """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""

@@ -72,10 +72,10 @@ def are_alike(one: str, other: str) -> bool:
     of other scripts are no accents, and "12-345" is like "12345" but not like "123-45"."""
     texts = [_unaccented(name_key(name)) for name in (one, other)]
     # The Unicode categories of letters, marks and numbers.
-    kept = [[c for c in text if unicodedata.category(c)[0] in "LMN"] for text in texts]
+    characters = [[c for c in text if unicodedata.category(c)[0] in "LMN"] for text in texts]
     # The positions at which groups of digits end. One name may have more of them, but no others.
     cuts = [{*accumulate(map(len, re.findall(r"\d+", text)))} for text in texts]
-    return bool(kept[0]) and kept[0] == kept[1] and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
+    return bool(characters[0]) and characters[0] == characters[1] and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
 
 
 def matches_note(matched: Mapping[str, str]) -> str:
@@ -104,5 +104,5 @@ class NameIndex:
         return self.equal(name) or sorted({id_ for other, id_ in similar if are_alike(name, other)})
 
     def nearest(self, name: str) -> list[str]:
-        """As ``alike`` or, if that finds none, the ids with the same ``letters`` in a name."""
+        """The result of ``alike`` or, if that is empty, the ids whose name has the same letters."""
         return self.alike(name) or sorted({id_ for _, id_ in self._similar.get(letters(name), ())})

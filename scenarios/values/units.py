@@ -170,8 +170,8 @@ def parse_moment(
 
 
 def parse_start(value: Any) -> datetime.datetime | None:
-    """Like ``parse_moment``, for a caller that only compares the starts of valid scenarios. A clock
-    time alone gets the earliest date, and a date alone the earliest time."""
+    """Parse a start time only for comparison with others. A clock time alone gets the earliest
+    date, and a date alone the earliest time."""
     return parse_moment(value, datetime.date.min, "00:00")
 
 
@@ -325,8 +325,8 @@ _PERCENT_WANTED: Final = 'a percentage, like 8.5 or "8.5%"'
 
 def without_percent_sign(value: Any) -> Any:
     """The number in a text such as ``"8.5%"``; any other value stays as it is."""
-    found = _PERCENT.fullmatch(value.strip()) if isinstance(value, str) else None
-    return Decimal(found[1]) if found else value
+    match = _PERCENT.fullmatch(value.strip()) if isinstance(value, str) else None
+    return Decimal(match[1]) if match else value
 
 
 def _parse_percent(value: Any) -> Any:

@@ -58,7 +58,7 @@ class Sent(NamedTuple):
 
     body: type[tx.Body]
     case: str = ""
-    """When the verb sends it, such as "of cash", unless it always does."""
+    """The case in which the verb sends the transaction, such as "of cash"; empty for always."""
 
 
 class VerbKind(msgspec.Struct, frozen=True, kw_only=True):

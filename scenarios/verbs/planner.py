@@ -61,7 +61,7 @@ class Planner:
 
     def __init__(self, surroundings: Surroundings) -> None:
         self.start_us: Final = surroundings.ready_us(0)
-        """When a first verb without a time begins."""
+        """The time at which the first verb begins, if it states none."""
         self.names: Final = Names(surroundings.genesis, surroundings.series)
         self.notes: Final[list[tuple[Verb, str]]] = []
         """Messages for a verb's author about choices of the planner that may come as a surprise."""
@@ -80,7 +80,8 @@ class Planner:
         self._counts: Final[Counter[str]] = Counter()
         """Name of a verb -> how many have been planned. It numbers ids such as ``pay-3``."""
         self._postponed_us = 0
-        """When an issue begins that had to wait for the first day; later verbs stay behind it."""
+        """The time to which an issue was postponed until the first business day. Later ordered
+        verbs begin no earlier."""
         self._taken_us: Final[dict[int, int]] = {}
         """Each time that an ordered transaction has taken -> a later time that may be free."""
         self._delivered_us: Final[dict[tuple[str, str], int]] = {}

@@ -56,7 +56,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     open_days: int
     """The number of business days that workloads open."""
     stray_opening_us: int | None
-    """When a script first opens a business day at another time than ``days`` says, if it does."""
+    """The first time at which a script opens a business day out of step with ``days``, if any."""
     fixes_price: Callable[[str, int], bool]
     """Tells whether a workload fixes the price of a commodity on a business day."""
     prices: Mapping[str, Decimal]
@@ -101,7 +101,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
         return min(self.days.number_at(at_us), self.open_days - 1)
 
     def ready_us(self, day: int) -> int:
-        """When business can begin on a business day."""
+        """The time on a business day at which the market is open and the day's rates are fixed."""
         start_us, length_us = self.days.span_us(day)
         opens_us = self.hours.of_day(day)[0] if self.hours else 0
         return max(start_us + min(FIXINGS_US, length_us // 2), opens_us)

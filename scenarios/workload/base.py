@@ -255,7 +255,7 @@ class Submission(msgspec.Struct, frozen=True):
     fault: int | None = None
     """The index of the fault that the submission carries out; None for a workload's step."""
     revised: Callable[[Book], Decision] | None = None
-    """For the close or the allotment of an auction: decides it from the book on the ledger."""
+    """A function that decides an auction's close or allotment again, from the actual bids."""
     workload: int | None = None
     """The index of the workload that plans the submission; None if a fault does."""
     row: int | None = None
@@ -273,7 +273,7 @@ class Submission(msgspec.Struct, frozen=True):
     need: Need | None = None
     """The funds that a verb's step takes, where its body doesn't state them as a debit."""
     lane: Lane | None = None
-    """For a step of a ``move``: the customer and the accounts."""
+    """The customer and the accounts, if the step belongs to a ``move``."""
     priced_on: datetime.date | None = None
     """The business day for which a trade's proposal was priced, if coupons depend on it."""
     fallback: Fallback | None = None

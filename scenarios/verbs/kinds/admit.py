@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``admit``: makes a party, an observer or a new node a validator."""
+"""The verb (scenario action) ``admit``: makes a party, an observer or a new node a validator.
+
+``ADMIT`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

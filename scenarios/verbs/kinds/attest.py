@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``attest``: a vault reports how much of a commodity it holds."""
+"""The verb (scenario action) ``attest``: a vault reports how much of a commodity it holds.
+
+``ATTEST`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``expel``: removes a validator, whose node still follows the chain."""
+"""The verb (scenario action) ``expel``: removes a validator, whose node still follows the chain.
+
+``EXPEL`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``freeze``: an authority stops a party's or an account's payments."""
+"""The verb (scenario action) ``freeze``: an authority stops a party's or an account's payments.
+
+``FREEZE`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

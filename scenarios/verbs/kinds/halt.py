@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``halt``: two authorities stop the trading in a bond or commodity."""
+"""The verb (scenario action) ``halt``: two authorities stop the trading in a bond or commodity.
+
+``HALT`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

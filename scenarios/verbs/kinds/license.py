@@ -3,6 +3,8 @@ opens its first account.
 
 ``as = "noc"`` grants only the first stage, a no-objection certificate. Ledger roles: ``pvara`` is
 the licensor, ``secp`` the company registrar, and ``mof`` the ministry of finance.
+
+``LICENSE`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """The verb (scenario action) ``onboard``: registers an investor, a bank, an exchange or a
-registrar, and opens the first account of an investor or a bank (role ``dealer``)."""
+registrar, and opens the first account of an investor or a bank (role ``dealer``).
+
+``ONBOARD`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 The central bank burns cash, and the owner co-signs. The owner redeems a commodity, and the vault
 co-signs.
+
+``REDEEM`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
 from __future__ import annotations

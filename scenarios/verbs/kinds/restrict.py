@@ -1,5 +1,8 @@
 """The verb (scenario action) ``restrict``: sets or lifts limits on who may hold a bond or
-commodity. The issuer sends it, and the central bank (role ``sbp``) co-signs."""
+commodity. The issuer sends it, and the central bank (role ``sbp``) co-signs.
+
+``RESTRICT`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``resume``: restarts the trading that a ``halt`` has stopped."""
+"""The verb (scenario action) ``resume``: restarts the trading that a ``halt`` has stopped.
+
+``RESUME`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """The verb (scenario action) ``revoke``: the licensor (role ``pvara``) ends an exchange's licence
-for good. The ledger revokes only a suspended licence, so the verb suspends it first."""
+for good. The ledger revokes only a suspended licence, so the verb suspends it first.
+
+``REVOKE`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

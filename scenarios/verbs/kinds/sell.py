@@ -2,6 +2,8 @@
 
 The seller proposes, the buyer accepts, and the seller settles, which exchanges goods and cash in
 one step. If the verb fails half-way, the ``undo`` transactions cancel the trade.
+
+``SELL`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
 from __future__ import annotations

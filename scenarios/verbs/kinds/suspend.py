@@ -1,5 +1,8 @@
 """The verb (scenario action) ``suspend``: the licensor (role ``pvara``) stops the business of an
-exchange and its customers, until the verb ``license`` reinstates it."""
+exchange and its customers, until the verb ``license`` reinstates it.
+
+``SUSPEND`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The verb (scenario action) ``unfreeze``: releases a party or an account from a ``freeze``."""
+"""The verb (scenario action) ``unfreeze``: releases a party or an account from a ``freeze``.
+
+``UNFREEZE`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
 
 from __future__ import annotations
 
