@@ -122,7 +122,7 @@ def addressed_steps(scenario: Scenario) -> Iterator[tuple[str, str]]:
                     yield f"{path}.via", step.via
 
 
-def simulated_sites(scenario: Scenario) -> str:
+def site_obstacle(scenario: Scenario) -> str:
     """An error message if the scenario has entry nodes or standby sites, which real processes don't
     support; else ""."""
     paths = [path for path, via in stated_routes(scenario) if via]

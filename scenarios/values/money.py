@@ -92,7 +92,7 @@ def plain_words(text: str) -> list[str]:
     return text.split() if _ANY_MONEY.fullmatch(text.strip()) else []
 
 
-def with_point(text: str) -> str:
+def asset_if_decimal(text: str) -> str:
     """The asset of an amount that has a decimal point, like ``"10.00 RTB-31"``; otherwise empty."""
     match = _MONEY.fullmatch(text.strip())
     return match[2] if match and "." in match[1] else ""
@@ -101,7 +101,7 @@ def with_point(text: str) -> str:
 def parse_major(text: str, series_places: Decimals) -> Amount | None:
     """Parse an amount of a series with a decimal point, which is in major units of the series'
     currency or in fine ounces. None for any other notation. Raises ``UnitError``."""
-    if (series := with_point(text)) not in series_places:
+    if (series := asset_if_decimal(text)) not in series_places:
         return None
     return whole_amount(
         number_and_unit(_MONEY, text, MONEY_WANTED)[0], series, series_places[series]
@@ -123,7 +123,7 @@ def resolve_amount(text: str, decimals: Decimals, units: Mapping[str, str]) -> A
     asset = text.split()[-1] if text.strip() else ""
     if asset not in units:
         return parse_amount(text, decimals)
-    if asset in CURRENCIES and not with_point(text):
+    if asset in CURRENCIES and not asset_if_decimal(text):
         raise UnitError(f"expected a decimal point, because {asset} is a series here")
     places = {asset: places_of(units[asset], decimals)}
     return parse_major(text, places) or parse_amount(text)

@@ -53,7 +53,7 @@ def travel_hash(travel_data: str) -> bytes:
     return sha256(travel_data.encode(errors="surrogatepass")).digest()
 
 
-def restraint(names: Names, verb: Verb, order: type[tx.FreezeOrder | tx.UnfreezeOrder]) -> Part:
+def freeze_order(names: Names, verb: Verb, order: type[tx.FreezeOrder | tx.UnfreezeOrder]) -> Part:
     """The order of a ``freeze`` or an ``unfreeze``, on a party or on an account."""
     if names.owner(verb.subject, verb.kind) == verb.subject:
         body = order(party=verb.subject, order=FREEZE_ORDER)

@@ -36,11 +36,11 @@ from scenarios.values.money import (
     NO_DECIMALS,
     Decimals,
     as_loaded,
+    asset_if_decimal,
     parse_face,
     places_of,
     plain_words,
     show_amount,
-    with_point,
 )
 from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
 from scenarios.values.units import UnitError, parse_duration
@@ -156,7 +156,7 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
         raise UnitError("expected whole minor units, because the chain began under rules version 1")
     face = parse_face(text, tokens)
     if last in series and (face or not is_plain):  # such as "1.500 fine ounces of GOLD"
-        return show_amount(amounts.amount(text)) if face or with_point(text) else text
+        return show_amount(amounts.amount(text)) if face or asset_if_decimal(text) else text
     if face:
         amount, currency = face
         unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
@@ -165,7 +165,7 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
         if {*genesis.currencies} != {currency}:
             warnings.append(unknown)
         return show_amount(amount)
-    if (asset := with_point(text)) and asset not in CURRENCIES and asset not in tokens:
+    if (asset := asset_if_decimal(text)) and asset not in CURRENCIES and asset not in tokens:
         raise UnitError(
             "expected a series in minor units, such as cents of face value or thousandths of a "
             "commodity's unit, without a decimal point, or with its currency, like "

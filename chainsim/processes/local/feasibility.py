@@ -16,7 +16,7 @@ from chainsim.support.exit_codes import Refused
 from scenarios.derived_facts import own_values, simulated_quorum
 from scenarios.faults import Fault
 from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
-from scenarios.places.sites import simulated_sites
+from scenarios.places.sites import site_obstacle
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
@@ -43,7 +43,7 @@ class Impossible(Refused):
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
     ``Impossible``, or are removed if ``skip_faults`` is set."""
-    if obstacle := simulated_sites(scenario) or simulated_quorum(scenario):
+    if obstacle := site_obstacle(scenario) or simulated_quorum(scenario):
         raise Impossible(obstacle)
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)

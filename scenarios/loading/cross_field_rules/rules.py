@@ -50,7 +50,7 @@ from scenarios.loading.cross_field_rules.sites import entry_problems, standby_pr
 from scenarios.market.genesis import cheap_keys
 from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
 from scenarios.places.sites import standby_cities
-from scenarios.plan.attackers import busy_problems, client_problems
+from scenarios.plan.attackers import busy_attacker_problems, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
 from scenarios.plan.newcomers import governance_verbs, newcomers
@@ -305,7 +305,7 @@ def _workloads(
         yield from client_count_problems(scenario, genesis, keys)
         if any(verb.move for verb in governance_verbs(scenario)):
             yield from _emptied_accounts(scenario, genesis, keys)
-        yield from busy_problems(scenario, submissions(scenario, genesis, keys))
+        yield from busy_attacker_problems(scenario, submissions(scenario, genesis, keys))
 
 
 def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:

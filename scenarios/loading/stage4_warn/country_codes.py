@@ -9,7 +9,7 @@ from typing import Any
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 
-def code_warnings(document: dict[str, Any]) -> Iterator[str]:
+def country_code_warnings(document: dict[str, Any]) -> Iterator[str]:
     """Describe each unassigned code in the document of a valid scenario."""
     codes = set(_codes(document)) - {UNKNOWN_COUNTRY}
     if not codes:

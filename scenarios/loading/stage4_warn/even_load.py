@@ -23,7 +23,7 @@ NEGLIGIBLE_US: Final = 100_000
 """A distortion of finality below this gets no warning."""
 
 
-def lock_warnings(scenario: Scenario) -> Iterator[str]:
+def even_load_warnings(scenario: Scenario) -> Iterator[str]:
     """Warn of each workload without ``arrivals`` whose even spacing is in step with blocks."""
     interval_us = scenario.consensus.block_interval
     has_empty_blocks = conduct(scenario).empty_block_us is not None

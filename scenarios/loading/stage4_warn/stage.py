@@ -32,8 +32,8 @@ from scenarios.loading.stage4_warn.besu_costs import besu_cost_advice
 from scenarios.loading.stage4_warn.calendar_gaps import warn_of_calendar_gaps
 from scenarios.loading.stage4_warn.closed_days import closed_day_warnings
 from scenarios.loading.stage4_warn.collateral import collateral_warnings
-from scenarios.loading.stage4_warn.country_codes import code_warnings
-from scenarios.loading.stage4_warn.even_load import lock_warnings
+from scenarios.loading.stage4_warn.country_codes import country_code_warnings
+from scenarios.loading.stage4_warn.even_load import even_load_warnings
 from scenarios.loading.stage4_warn.few_leaders import few_leaders_advice
 from scenarios.loading.stage4_warn.idle_limits import idle_limit_warnings
 from scenarios.loading.stage4_warn.issue_rates import rate_warnings, verb_warnings
@@ -203,10 +203,10 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     _unless_stored(_opening_holdings),
     _unless_stored(_short_days),
     lambda valid: valid.notation.warnings(),
-    lambda valid: code_warnings(valid.read.document),
+    lambda valid: country_code_warnings(valid.read.document),
     lambda valid: valid.read.source.warnings,
     lambda valid: override_warnings(valid.scenario, valid.read.source),
-    lambda valid: lock_warnings(valid.scenario),
+    lambda valid: even_load_warnings(valid.scenario),
     lambda valid: rate_warnings(valid.scenario),
     lambda valid: upgrade_warnings(valid.scenario),
     lambda valid: market_warnings(valid.scenario),

@@ -29,10 +29,10 @@ from scenarios.values.money import (
     CURRENCIES,
     Decimals,
     as_loaded,
+    asset_if_decimal,
     parse_amount,
     parse_face,
     show_amount,
-    with_point,
 )
 from scenarios.values.units import (
     UnitError,
@@ -80,7 +80,7 @@ class AmountNotation:
             self._faces.setdefault((amount.asset, currency), (path, value))
             return show_amount(amount)
         # A series that is named like a currency is left out: ``from_minor`` has converted those.
-        if (series := with_point(value)) in self._places and series not in CURRENCIES:
+        if (series := asset_if_decimal(value)) in self._places and series not in CURRENCIES:
             major = self._amounts.amount(value)
             if value == typed:
                 self._points.setdefault(major.asset, (path, value, show_amount(major)))

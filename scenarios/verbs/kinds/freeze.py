@@ -9,11 +9,11 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
-from scenarios.verbs.parts import Part, authority, restraint
+from scenarios.verbs.parts import Part, authority, freeze_order
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
-    return [restraint(planning.names, request.verb, tx.FreezeOrder)]
+    return [freeze_order(planning.names, request.verb, tx.FreezeOrder)]
 
 
 FREEZE: Final = VerbKind(

@@ -11,7 +11,7 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped
-from scenarios.loading.stage4_warn.even_load import lock_warnings
+from scenarios.loading.stage4_warn.even_load import even_load_warnings
 from scenarios.schema import Scenario
 from tests.unit.scenarios.bare_market import plan
 
@@ -115,14 +115,14 @@ def test_evenly_spaced_load_gets_a_warning_only_if_it_is_in_step_with_the_block_
 ) -> None:
     rate, _, stop = load_.partition(" ")
     settings = (*consensus, f"workload[0].rate={rate}", f"workload[0].stop={stop or '1h'}")
-    assert len(list(lock_warnings(scenario(*settings)))) == warns
+    assert len(list(even_load_warnings(scenario(*settings)))) == warns
     for stated in ("even", "random"):
-        assert not list(lock_warnings(scenario(*settings, f"workload[0].arrivals={stated}")))
+        assert not list(even_load_warnings(scenario(*settings, f"workload[0].arrivals={stated}")))
 
 
 @pytest.mark.slow
 def test_no_shipped_scenario_has_a_load_in_step_with_the_block_interval() -> None:
-    assert [name for name in shipped() if list(lock_warnings(load(name)))] == []
+    assert [name for name in shipped() if list(even_load_warnings(load(name)))] == []
 
 
 @pytest.mark.slow
