@@ -89,7 +89,9 @@ class NodeNames:
             return self._aliases[word]
         if word.startswith("city:") and (city := word.removeprefix("city:")) not in self._cities:
             known = (*self._cities, DEFAULT_NODE_CITY)
-            return f"city:{next((name for name in known if city_key(name) == city_key(city)), city)}"
+            return (
+                f"city:{next((name for name in known if city_key(name) == city_key(city)), city)}"
+            )
         ids = self.called(word)
         return ids[0] if len(ids) == 1 else word
 

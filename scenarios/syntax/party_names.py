@@ -75,7 +75,11 @@ def are_alike(one: str, other: str) -> bool:
     characters = [[c for c in text if unicodedata.category(c)[0] in "LMN"] for text in texts]
     # The positions at which groups of digits end. One name may have more of them, but no others.
     cuts = [{*accumulate(map(len, re.findall(r"\d+", text)))} for text in texts]
-    return bool(characters[0]) and characters[0] == characters[1] and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
+    return (
+        bool(characters[0])
+        and characters[0] == characters[1]
+        and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
+    )
 
 
 def matches_note(matched: Mapping[str, str]) -> str:
