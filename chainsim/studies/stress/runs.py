@@ -199,7 +199,7 @@ class Runs:
         self._planned += len(targets)
         for (_, seed), outages in samples.items():
             first = self.total
-            for outage in self._search.added(list(outages.values()), seed):
+            for outage in self._search.outages_to_add(list(outages.values()), seed):
                 self._add(self._variants.add(outage), seed)
             yield [*outages, *range(first, self.total)]
 

@@ -1,17 +1,21 @@
-"""Consensus protocols in other processes, driven by JSON lines (docs/guides/any-language.md).
+"""Hosts users' consensus protocols, which talk to the simulator in lines of JSON.
+
+A protocol is either a program in any language (docs/guides/any-language.md) or a Python subclass of
+``node.Node``. This line loads a scenario that uses a program:
+
+    scenario = load("quick", [setting("node protocol.js")])
+
+An event takes this path:
 
     replica ──> session ──> child (a process), or host ──> node ──> port
 
-Start at ``wire``, which defines the lines. ``child`` runs one process, ``commands`` decides which
-commands may run, ``session`` serves one run, and ``replica`` presents one node instance to its
-validator.
-
-A ``node.Node`` class answers the same lines without a process: ``host`` takes the child's place,
-``port`` turns a node's calls into effects, and ``values`` and ``forging`` handle its messages.
-``limits`` bounds what a node of either kind may pile up. Runs of the protocol alone
-(``protocol_run``) share it, and ``rules``.
-
-    scenario = load("quick", [setting("node protocol.js")])
+- ``wire`` defines the lines; start reading there.
+- ``replica`` presents one node of the protocol to its validator, and ``session`` serves one run.
+- ``child`` runs a program's process, and ``commands`` decides which commands may run.
+- ``host`` answers the same lines for a ``Node`` class, without a process. ``port`` turns the node's
+  calls into effects, ``values`` handles its messages, and ``forging`` alters them for attacks.
+- ``limits`` bounds the resources of a node of either kind. The package ``protocol_run``, which runs
+  a protocol without a ledger, shares ``limits`` and ``rules``.
 
 Other packages' outputs must explain such a protocol's failures, use its terms and assume nothing of
 PBFT. ``test_diagnostics.py``, ``test_own_terms.py`` and ``test_statements.py`` test that.

@@ -1,4 +1,10 @@
-"""Reads the words of ``--targets``: kinds such as ``city``, selectors, and the names of things."""
+"""Translates the words of ``chainsim stress --targets`` into the targets whose outage is tested.
+
+A word is a kind (``city`` means every city), a name, or a *selector*: the text by which a fault
+names what it hits, such as ``city:karachi``. A *market* is the scenario without faults; its
+*rivals* are that scenario under each of the compared settings. An institution's validator and its
+*own system*, the client that sends its transactions, are separate targets.
+"""
 
 from __future__ import annotations
 

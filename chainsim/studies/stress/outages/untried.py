@@ -1,4 +1,9 @@
-"""Finds the costly moments that the outages of a stress test step over."""
+"""Finds the costly starts that are missing from the outages of a stress test.
+
+Outages that start at regular intervals can step over the two worst moments of a day. Such a *gap*
+is named ``close`` if no outage ends exactly at the close of business, and ``bidding`` if none
+covers an auction's bidding. ``variants`` collects the gaps, so that the user can be told.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,10 @@ Gap = Literal["close", "bidding"]
 
 
 def untried_starts(scenario: Scenario, outages: Sequence[Fault]) -> dict[Gap, datetime]:
-    """For each kind of gap that the outages of some length leave, the first start that fills it."""
+    """For each kind of gap that the outages leave, the first start that would fill it.
+
+    Outages of different lengths (``Fault.for_``) are examined separately.
+    """
     clock, starts = clock_of(scenario), dict[Gap, datetime]()
     for length_us in sorted({outage.for_ for outage in outages if outage.for_}):
         tried_us = {outage.at or 0 for outage in outages if outage.for_ == length_us}
@@ -31,8 +39,9 @@ def untried_starts(scenario: Scenario, outages: Sequence[Fault]) -> dict[Gap, da
 def _ending_at_the_close(
     scenario: Scenario, length_us: int, tried_us: Set[int]
 ) -> Iterator[tuple[Gap, int]]:
-    """A payment is late only if the outage lasts from its planned time to the close. So an outage
-    that ends there can make payments late that neither an earlier nor a later one does."""
+    """Yield the first start from which an outage ends at a close, unless such a start is tried."""
+    # A payment is late only if the outage lasts from its planned time to the close. So an outage
+    # that ends there can make payments late that neither an earlier nor a later one does.
     hours = hours_of(scenario)
     starts_us = [
         closes_us - length_us

@@ -1,4 +1,10 @@
-"""Builds the scenarios of a variation, and decides by which figure their runs are ranked."""
+"""Builds a scenario for each combination of varied settings, and chooses the ranking figure.
+
+``run --vary`` and ``stress`` both use this. A combination is a ``Point``: a tuple of overrides such
+as ``("faults[0].node=v1", "faults[0].at=10:00")``. A *range*, such as ``every:party``, is one value
+that stands for many, and makes the variation a stress test. The *market* of a combination is its
+scenario without faults. A *figure* is a measured result, such as the value that failed.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +40,12 @@ Varied = Sequence[tuple[str, Sequence[str]]]
 """The path and the values of each varied setting."""
 
 LONG_MINUTES: Final = 5
+"""The estimated duration from which ``long_run_warning`` warns."""
 TRANSACTION_US: Final = 600
-"""The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""
+"""Estimated CPU time of one transaction on one validator, from the manual's benchmarks."""
 
 _NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
-"""Matches the paths that leave the run without faults as it is."""
+"""Matches the settings of faults and expectations, which don't change the run without faults."""
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 """The overrides under which ranges are read, since the fault may still lack a target or start."""
 _LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
@@ -63,12 +70,22 @@ class Variants:
         on_size: Callable[[Variants], None] = lambda _variants: None,
         progress: Callable[[int, int], None] = lambda _done, _total: None,
     ) -> None:
-        """``load`` applies overrides to the user's scenario. Unless it ``reloads``, it is not
-        called for a variant that only moves an outage. Loading them all may take minutes, so
-        ``on_size`` is called once the points and the first scenario are known, and ``progress``
-        with the numbers of loaded and of all scenarios. The ``outages`` of an ``OutageGrid`` take
-        the place of ``varied``. Raises ``Refused``."""
-        self._has_ranges: Final = any(is_range(path, it) for path, texts in varied for it in texts)
+        """Load and validate all scenarios. Raises ``Refused``.
+
+        :param load: applies overrides to the user's scenario.
+
+        :param outages: the outages of ``chainsim stress``, which take the place of ``varied``.
+
+        :param reloads: if False, a variant that only moves an outage is copied from a loaded one.
+
+        :param on_size: called once the points and the first scenario are known, since loading the
+            rest may take minutes.
+
+        :param progress: called with the numbers of loaded and of all scenarios.
+        """
+        self._has_ranges: Final = any(
+            is_range(path, text) for path, texts in varied for text in texts
+        )
         self.is_grid: Final = bool(outages)
         self.is_stress_test: Final = bool(outages) or self._has_ranges
         self._load: Final = load
@@ -82,6 +99,7 @@ class Variants:
         default = BY_MONEY if has_assets(first) else BY_WAIT
         self.figure: Final = rank or (default if self.is_stress_test else None)
         """The figure by which the runs are ranked; None if they keep their order."""
+        # A comparison needs the run without faults too, which the override ``BESIDE`` asks for.
         compares = self.is_stress_test or is_comparison(rank or "")
         self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
         if self._implied:
@@ -104,20 +122,26 @@ class Variants:
         return point
 
     def _build(self, point: Point) -> None:
+        """Store a point's scenario, moving the outage of a loaded one if that is allowed."""
         settings = market_settings(point)
         sites = self._sites(point)
         key = _loading_key(point), sites
-        like = None if self._reloads else self._loaded.get(key)
-        moved = like and with_moved_outages(like, [it for it in point if it not in settings])
+        similar = None if self._reloads else self._loaded.get(key)
+        moved = similar and with_moved_outages(
+            similar, [override for override in point if override not in settings]
+        )
         self.scenarios[point] = moved or self._load((*point, *sites, *self._implied))
         self._loaded.setdefault(key, self.scenarios[point])
 
     def _sites(self, point: Point) -> Point:
-        """The overrides that follow from a grid's target. They are not part of its combination,
-        since all combinations must have the same settings."""
+        """The override that also takes down the standby sites of a point's target, if it needs one.
+
+        It is not part of the point, since all points must override the same settings.
+        """
         return self.outages[point].sites if point in self.outages else ()
 
     def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
+        """Load the first scenario. If that fails with ranges, explain which fault they need."""
         try:
             return load(point)
         except Refused as error:
@@ -126,15 +150,15 @@ class Variants:
     @property
     def fixed_faults(self) -> int:
         """The number of faults that no setting varies, if another fault is varied."""
-        paths = {parse_setting(it).path.partition(".")[0] for it in self.points[0]}
+        paths = {parse_setting(setting).path.partition(".")[0] for setting in self.points[0]}
         count = len(self.scenarios[self.points[0]].faults)
         varied = sum(f"faults[{index}]" in paths for index in range(count))
         return count - varied if varied else 0
 
     @property
     def untried(self) -> dict[Gap, datetime]:
-        """The costly starts that the varied outages leave out in some market."""
-        if self.is_grid:  # it has added them
+        """The costly starts, such as one that ends at the close, that the varied outages miss."""
+        if self.is_grid:  # the grid of ``chainsim stress`` includes these starts
             return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
@@ -145,6 +169,7 @@ class Variants:
                 for index, fault in enumerate(scenario.faults)
                 if f"faults[{index}].at" in paths
             )
+        # If several markets have the same kind of gap, the first market's start is reported.
         return dict(ChainMap(*starmap(untried_starts, markets.values())))
 
     def long_run_warning(self, seeds: int, jobs: int, *, may_screen: bool = True) -> str:
@@ -180,7 +205,8 @@ class Variants:
 
 
 def business_of(market: Scenario) -> list[tuple[int, bytes]]:
-    """The times and transactions of the plan, without the routine with which a day begins."""
+    """The time and the encoded transaction of each planned step, except the routine that opens a
+    day and fixes its exchange rates."""
     routine = ("DAY_OPEN", "FX_FIX")
     return [(step.at_us, step.operation) for step in plan_of(market) if step.type not in routine]
 
@@ -191,8 +217,11 @@ def market_settings(point: Point) -> Point:
 
 
 def _loading_key(point: Point) -> tuple[Point, bool]:
-    """Equal for the combinations that can share one loaded scenario. The first that selects a city
-    is loaded too, since only that gives the warnings about cities."""
+    """A key that is equal for the combinations that can share one loaded scenario.
+
+    The first combination that selects a city is loaded separately, since only loading gives the
+    warnings about cities.
+    """
     return market_settings(point), any("city:" in setting for setting in point)
 
 
@@ -208,9 +237,12 @@ def require_figure(option: str, text: str, scenario: Scenario) -> str:
 
 
 def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:
-    """Yield all combinations. Other settings may change what a range stands for, as the number of
-    validators does, so it is spelled out for each of their combinations."""
-    others = [it for it in varied if not _NOT_OF_THE_MARKET.fullmatch(it[0])]
+    """Yield all combinations, with their ranges expanded.
+
+    A setting of the market, such as the number of validators, may change what a range stands for.
+    So the ranges are expanded again for each combination of those settings.
+    """
+    others = [(path, values) for path, values in varied if not _NOT_OF_THE_MARKET.fullmatch(path)]
     require_small_grid(len(values) for _, values in others)
     count = 0
     for chosen in product(*(values for _, values in others)):

@@ -1,4 +1,9 @@
-"""Describes the entry nodes and standby sites of the market that was tested."""
+"""Describes the tested market's entry nodes and standby sites, for the page of a stress test.
+
+An *entry node* relays a party's transactions, and a party's *route* is the list of its entry nodes.
+A *standby site* is where a server, or a party's own system, restarts after an outage. Holders with
+the same site or route share a clause, such as "A and B send through the entry node X in Karachi".
+"""
 
 from __future__ import annotations
 
@@ -19,13 +24,14 @@ from scenarios.schema import Scenario
 from scenarios.tables.standby_spec import Standby
 
 MAX_CLAUSES: Final = 2
-"""The number of different standby sites, and of routes, that the first sheet describes."""
+"""Maximum number of standby sites, and of routes, that the page's first sheet describes singly."""
 
 
 class Design:
-    """Clauses on one scenario: ``brief`` for the first sheet, ``full`` with every name."""
+    """The clauses for one scenario: ``brief`` for the first sheet, and ``full`` with every name."""
 
     def __init__(self, scenario: Scenario, settings: Settings) -> None:
+        """``settings`` supplies the display names of nodes and parties."""
         self._scenario: Final = scenario
         self._settings: Final = settings
         self._parties: Final = active_parties(scenario, plan_of(scenario))
@@ -40,7 +46,8 @@ class Design:
         ]
 
     def _standbys(self) -> dict[str, list[str]]:
-        """The servers and the parties' own systems, by the phrase for their standby site."""
+        """Group the names of servers and of parties' own systems by the phrase for their
+        standby."""
         name = self._settings.node
         holders: list[tuple[str, Standby | None]] = []
         for node in ledger_nodes(self._scenario):
@@ -55,7 +62,7 @@ class Design:
         return groups
 
     def _routes(self) -> dict[str, list[str]]:
-        """The parties that have entry nodes, by the phrase for these nodes."""
+        """Group the names of the parties that have entry nodes by the phrase for those nodes."""
         scenario, name = self._scenario, self._settings.node
         routes = entry_nodes(scenario)
         is_nearest = scenario.clients is not None and scenario.clients.via == NEAREST
@@ -73,14 +80,17 @@ class Design:
         return groups
 
 
-def _clause(names: Sequence[str], singular: str, verb: str, rest: str) -> str:
-    return f"{listed(list(names))} {verb if names[1:] else singular} {rest}"
+def _clause(names: Sequence[str], singular_verb: str, plural_verb: str, rest: str) -> str:
+    return f"{listed(list(names))} {plural_verb if names[1:] else singular_verb} {rest}"
 
 
 def _brief(
     groups: dict[str, list[str]], noun: str, verbs: tuple[str, str], summary: str
 ) -> Iterator[str]:
-    """Yield a clause for each group, or one ``summary`` for many. Many names are counted."""
+    """Yield a clause for each group, or one that ends in ``summary`` if there are many groups.
+
+    ``verbs`` is (singular, plural). A long list of names becomes a count of ``noun``.
+    """
     if len(groups) > MAX_CLAUSES:
         yield f"{plural(sum(map(len, groups.values())), noun)} {verbs[1]} {summary}"
         return

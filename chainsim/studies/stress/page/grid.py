@@ -1,5 +1,12 @@
-"""The grid of the first sheet: the worst targets at each start of the worst day, and the worst
-outage and the largest failure of each on any day. The terminal shows these extremes too."""
+"""Builds the table on the first sheet of a stress test's page: the harm by target and start.
+
+A *target* is what an outage takes down, such as a bank or a city. Each line is one of the worst
+targets, and each column a start on the worst day. Further cells give the target's worst outage and
+its largest failed value on any day; the terminal shows these too. The harm is the *figure* that
+ranks the test, such as the *hold-up*: the most value that waits at one moment. A *screened* run is
+a quick estimate, and a *confirmed* one a full simulation. A *sample* is one tested day with one
+seed.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +29,13 @@ class Cell(NamedTuple):
     """The worst of one target's outages in a column."""
 
     number: str
+    """The figure, formatted for display."""
     shade: int = 0
-    """The value in per cent of the grid's worst."""
+    """The darkness of the cell: its value in per cent of the grid's worst."""
     failed: str = ""
+    """The formatted value that never settled; empty if there is none."""
     start: str = ""
-    """Set if the column has no common start."""
+    """The outage's start, only in the cells of extremes, whose column has no common start."""
     is_brief: bool = False
     """Whether the amount waited for less than a minute."""
 
@@ -38,10 +47,13 @@ class Line(NamedTuple):
     name: str
     """The target with its kind, if that is a city or an entry node."""
     cells: list[Cell]
+    """A cell for each column of starts."""
     worst: Cell
+    """The target's worst outage on any day."""
     wait: str
     """The mean wait in the ``worst`` outage."""
     failure: Cell
+    """The target's largest failed value on any day."""
 
 
 class Grid:
@@ -62,6 +74,8 @@ class Grid:
             self.weekday = f"{worst.start:%a}"
         self.scope: Final = " on any day" if self.day or section.critical else ""
         """The end of the headings whose columns cover more than the worst day."""
+        # Find the range of the values, for shading, and one scale (such as millions) for all
+        # amounts.
         runs = [(row, analysis.outage(row, section.asset)) for row in analysis.rows]
         self._has_estimates: Final = any(row.is_screened for row, _ in runs)
         values = [outage.value or 0 for _, outage in runs]
@@ -77,6 +91,8 @@ class Grid:
             METRICS[HELD_UP].label if self.shows_waits else wording.figure_name
         )
 
+        # The columns are the worst day's starts that all targets share, without those that the
+        # search added for single targets.
         worst_day = _day(analysis, analysis.row(worst), worst)
         common = [
             (analysis.start_us(row), outage)
@@ -85,9 +101,11 @@ class Grid:
         ]
         # More starts than a sheet has room for share their columns.
         starts_us = sorted({at_us for at_us, _ in common})
-        width = ceil(len(starts_us) / MAX_COLUMNS) or 1
-        self.headings: Final = list(map(analysis.clock(worst.point).time, starts_us[::width]))
-        column_of = {at_us: place // width for place, at_us in enumerate(starts_us)}
+        starts_per_column = ceil(len(starts_us) / MAX_COLUMNS) or 1
+        self.headings: Final = list(
+            map(analysis.clock(worst.point).time, starts_us[::starts_per_column])
+        )
+        column_of = {at_us: place // starts_per_column for place, at_us in enumerate(starts_us)}
         columns: dict[str, list[list[Outage]]] = {
             outage.target: [[] for _ in self.headings] for outage in section.targets
         }
@@ -97,21 +115,23 @@ class Grid:
         shown = self._chosen(section.targets, max_lines)
         self.lines: Final = [self._line(outage, columns[outage.target]) for outage in shown]
         self.rest: Final = self._rest([outage for outage in section.targets if outage not in shown])
-        self.caption: Final = self._caption(width)
+        self.caption: Final = self._caption(starts_per_column)
 
     def _badness(self, outage: Outage) -> int:
+        """How far an outage's figure is from the best value; -1 if the figure is unknown."""
         if self.shows_waits and outage.is_brief:  # however large, it ranks below longer harm
             return 0
         return -1 if outage.value is None else abs(outage.value - self._best)
 
     def _chosen(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
-        """The head of the ranking, without any harmless targets at its end."""
+        """The first ``max_lines`` targets, without harmless ones at the end unless all are."""
         shown = list(targets[:max_lines])
         while shown and not self._badness(shown[-1]) and shown[-1].target not in self._failures:
             shown.pop()
         return shown or list(targets[:max_lines])
 
     def _line(self, worst: Outage, columns: Sequence[Sequence[Outage]]) -> Line:
+        """Build a target's line from its worst outage and the outages in each column."""
         name = worst.target
         if worst.is_city:
             name += " (whole city)"
@@ -119,18 +139,19 @@ class Grid:
             name += " (entry node)"
         start = worst.when if self._badness(worst) > 0 else ""
         overall = self._cell([worst])._replace(failed="", start=start)
-        # That nothing fails rests on all outages of the target, not only on the confirmed one.
-        none = f"{ESTIMATE}0" if self._has_estimates else "0"
-        failure = Cell("unknown" if worst.value_failed is None else none)
+        # A zero is a claim about all outages of the target, of which some may be estimates.
+        zero = f"{ESTIMATE}0" if self._has_estimates else "0"
+        failure = Cell("unknown" if worst.value_failed is None else zero)
         if largest := self._failures.get(worst.target):
             number = marked(self._scale.number(largest.value_failed or 0), largest)
-            if largest.is_beyond_budget:
+            if largest.is_beyond_budget:  # the search left out starts, which may be worse
                 number += " or more"
             failure = Cell(number, start=largest.when)
         cells = list(map(self._cell, columns))
         return Line(worst.target, name, cells, overall, mean_wait(worst), failure)
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
+        """The cell for the worst of some outages. ``marked`` puts a sign before an estimate."""
         if not outages:
             return Cell("not run")
         worst = max(outages, key=lambda outage: (self._badness(outage), outage.is_brief))
@@ -147,7 +168,7 @@ class Grid:
             is_brief=self.shows_waits and worst.is_brief,
         )
 
-    def _caption(self, width: int) -> str:
+    def _caption(self, starts_per_column: int) -> str:
         words = self._wording.figure_name.capitalize()
         if self.shows_waits:
             words = "The most that was held up at one time"
@@ -158,8 +179,8 @@ class Grid:
             words += " The single starts are those of the worst sample."
         if self.shows_failures and self._metric.unit != "money":
             words += f" Failures are in {self._scale.label}."
-        if width > 1:
-            words += f" Each column shows the worst of {width} starts."
+        if starts_per_column > 1:
+            words += f" Each column shows the worst of {starts_per_column} starts."
         if self._has_estimates:
             words += f" The sign {ESTIMATE} marks an estimate."
         return words
@@ -184,5 +205,5 @@ class Grid:
 
 
 def _day(analysis: Analysis, row: RunRow, outage: Outage) -> object:
-    """Equal for the outages that start on one date of one sample."""
+    """A key that is equal for the outages that start on the same date of the same sample."""
     return analysis.ranking.outage(row).day, outage.seed, outage.start and outage.start.date()

@@ -1,4 +1,10 @@
-"""Draws the runs of a stress test as a heat map: a row for each target, a column for each start."""
+"""Draws the runs of a stress test as a heat map: a row for each target, a column for each start.
+
+A *target* is what an outage takes down, such as a bank or a city. The colour shows a measured
+*figure*, such as the value that failed (not to be confused with matplotlib's ``Figure``). A
+*screened* run is a quick estimate, unlike a full simulation. ``literal`` keeps matplotlib from
+reading a text as a formula.
+"""
 
 from __future__ import annotations
 
@@ -35,22 +41,28 @@ WIDE_RANGE: Final = 100
 
 
 def draw(ranking: Ranking, target: Path) -> None:
-    """Saves all maps of the ranking, in the format of the file's extension."""
-    maps = [it for asset in ranking.assets[:MAX_ASSETS] for it in maps_of(ranking, asset)]
+    """Save all maps of the ranking to the file ``target``, in the format of its extension."""
+    maps = [
+        heat_map for asset in ranking.assets[:MAX_ASSETS] for heat_map in maps_of(ranking, asset)
+    ]
     write(figure_of(maps), target)
 
 
 def maps_of(ranking: Ranking, asset: str) -> list[HeatMap]:
-    """The map of the ranking's figure. Failed and late value have one each, if they occur."""
+    """The maps for one asset: normally one, of the figure that ranks the runs.
+
+    A ranking by "failed or late" value gets a map for each of these two harms that occurs.
+    """
     parts = HARM if ranking.figure == BY_MONEY else ()
-    names = [it for it in parts if any(row.money.amount(asset, it) for row in ranking.rows)]
+    names = [name for name in parts if any(row.money.amount(asset, name) for row in ranking.rows)]
     return [HeatMap(ranking, asset, name) for name in names or [ranking.figure]]
 
 
 @own_settings()
 def figure_of(maps: Sequence[HeatMap]) -> Figure:
     """Draws maps one below the other."""
-    heights = [0.5 + 0.22 * len(it.targets) for it in maps]
+    # In inches: each map gets a base height, a strip per target, and 1.2 for its title and labels.
+    heights = [0.5 + 0.22 * len(heat_map.targets) for heat_map in maps]
     figure = Figure(figsize=(WIDTH_INCHES, sum(heights) + 1.2 * len(maps)), layout="constrained")
     panels = figure.subplots(len(maps), 1, squeeze=False, height_ratios=heights)
     for heat_map, [panel] in zip(maps, panels, strict=True):
@@ -59,7 +71,7 @@ def figure_of(maps: Sequence[HeatMap]) -> Figure:
 
 
 class HeatMap:
-    """One figure of all runs. Zero is grey; a missing run or an unknown figure is white."""
+    """One measured figure of all runs. Zero is grey; a missing run or an unknown value is white."""
 
     def __init__(self, ranking: Ranking, asset: str, name: str) -> None:
         self._ranking: Final = ranking
@@ -67,24 +79,26 @@ class HeatMap:
         self._name: Final = name
         self._axes: Final = Axes(ranking, asset)
         self._is_inverse: Final = METRICS[name].lower_is_worse
+        # Each entry is (target, {start: run}).
         targets = list(self._axes.targets.items())
         if ranking.is_money and targets[FEW_TARGETS:]:
-            targets.sort(key=lambda it: -max(self._value(row) or 0 for row in it[1].values()))
-            targets = [
-                it for it in targets if not all(map(self._is_zero, it[1].values()))
-            ] or targets
+            targets.sort(key=lambda entry: -max(self._value(row) or 0 for row in entry[1].values()))
+            harmed = [entry for entry in targets if not all(map(self._is_zero, entry[1].values()))]
+            targets = harmed or targets
         self.targets: Final = dict(targets[:MAX_TARGETS])
         self.title: Final = _title(name) + f", in {asset}" * bool(ranking.assets[1:])
 
     def draw(self, panel: Any) -> None:
+        """Draw the map, its labels and its legend on ``panel``, a matplotlib ``Axes``."""
         starts = self._axes.starts
-        cells = [[runs.get(it) for it in starts] for runs in self.targets.values()]
+        cells = [[runs.get(start) for start in starts] for runs in self.targets.values()]
         legend = [*self._colour(panel, cells), *self._mark(panel, cells)]
         if len(self.targets) < (count := len(self._axes.targets)):
             rest = ", the others are zero" * (len(self.targets) < MAX_TARGETS)
             legend.append(f"the worst {len(self.targets)} of {count} targets{rest}")
         panel.invert_yaxis()
-        panel.set_yticks([it + 0.5 for it in range(len(cells))], list(map(literal, self.targets)))
+        centres = [line + 0.5 for line in range(len(cells))]
+        panel.set_yticks(centres, list(map(literal, self.targets)))
         if any(starts):
             _label_starts(panel, starts)
         else:
@@ -92,6 +106,8 @@ class HeatMap:
         title = literal(self.title)
         if others := self._ranking.fixed_faults:
             title += f",\ntogether with the scenario's {plural(others, 'other fault')}"
+        # The legend goes between the title and the map, so the title moves up for each of its
+        # lines.
         lines = wrap("; ".join(legend), 115)
         panel.set_title(title, loc="left", fontsize=11, pad=8 + 11 * len(lines))
         above = {"xycoords": "axes fraction", "textcoords": "offset points", "va": "bottom"}
@@ -110,16 +126,24 @@ class HeatMap:
         is_inverse = self._is_inverse
         values = [[self._value(row) if row else None for row in line] for line in cells]
         borders = {"edgecolors": "white", "linewidth": 1 if len(cells[0]) <= 100 else 0}
-        zeros = [[1 if it == 0 else nan for it in line] for line in values]
+        # The first layer paints the zeros light grey (1 on a scale to 8); NaN leaves a cell
+        # unpainted.
+        zeros = [[1 if value == 0 else nan for value in line] for line in values]
         panel.pcolormesh(zeros, cmap=colormaps["Greys"], vmin=0, vmax=8, **borders)
         legend = ["grey: zero"] * (not is_inverse)
-        known = {it for line in values for it in line if it is not None and (it or is_inverse)}
+        # The second layer paints the other values. Where lower is worse, it paints the zeros too.
+        known = {
+            value
+            for line in values
+            for value in line
+            if value is not None and (value or is_inverse)
+        }
         if not known:
             return legend
         low, high = float(min(known)), float(max(known))
         is_wide = not is_inverse and high > WIDE_RANGE * low
         mesh = panel.pcolormesh(
-            [[float(it) if it in known else nan for it in line] for line in values],
+            [[float(value) if value in known else nan for value in line] for line in values],
             cmap=self._colours(),
             norm=LogNorm(low, high) if is_wide else Normalize(low if is_inverse else 0, high),
             **borders,
@@ -132,7 +156,7 @@ class HeatMap:
     def _colours(self) -> Colormap:
         """A colour map without its palest part, which would look like zero."""
         base = colormaps[{"value_failed": "Reds", "value_late": "Blues"}.get(self._name, "YlOrRd")]
-        colours = ListedColormap([base(it) for it in range(55, 225)])
+        colours = ListedColormap([base(level) for level in range(55, 225)])
         return colours.reversed() if self._is_inverse else colours
 
     def _text(self, value: int) -> str:
@@ -142,7 +166,8 @@ class HeatMap:
         return money.spoken(value, self._asset) if value else "0"
 
     def _mark(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
-        """Mark lower bounds and confirmed runs; return the phrases of the legend."""
+        """Put a plus on values that are lower bounds, and frame the full runs among screened ones.
+        Return the phrases of the legend."""
         ranking = self._ranking
         runs = [(x, y, row) for y, line in enumerate(cells) for x, row in enumerate(line) if row]
         bounds = [
@@ -165,22 +190,26 @@ def _title(name: str) -> str:
 
 def _label_starts(panel: Any, starts: Sequence[str]) -> None:
     """Label the columns with clock times, and each day once below them."""
-    parts = [it.partition(" ") if DATED.match(it) else ("", "", it) for it in starts]
-    step = -(-len(starts) // MAX_TICKS)
+    # Each start becomes (date, " ", time); the date is empty if the start has none.
+    parts = [start.partition(" ") if DATED.match(start) else ("", "", start) for start in starts]
+    step = -(-len(starts) // MAX_TICKS)  # rounded up
     places = range(0, len(starts), step)
-    panel.set_xticks([it + 0.5 for it in places], [literal(parts[it][2]) for it in places])
+    times = [literal(parts[place][2]) for place in places]
+    panel.set_xticks([place + 0.5 for place in places], times)
     panel.tick_params(axis="x", labelsize=7.5)
+    # Find the middle of each day's columns, and draw a line between days.
     days, first = [], 0
-    for day, columns in groupby(it[0] for it in parts):
+    for day, columns in groupby(part[0] for part in parts):
         count = len(list(columns))
         days.append((first + count / 2, day))
         if first:
             panel.axvline(first, color="0.3", linewidth=0.8)
         first += count
     below = panel.secondary_xaxis("bottom")
+    # At most a third as many dates as times get a label.
     shown = days[:: -(-3 * len(days) // MAX_TICKS)]
     below.set_xticks(
-        [it for it, _ in shown],
+        [middle for middle, _ in shown],
         [day and f"\n{date.fromisoformat(day):%a} {day}" for _, day in shown],
     )
     below.tick_params(length=0, pad=6, labelsize=8.5)

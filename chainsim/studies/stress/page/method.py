@@ -1,4 +1,10 @@
-"""Puts the method of a stress test and its assumptions into words, from its scenarios."""
+"""Writes the sentences on the method and the assumptions of a stress test, for its HTML page.
+
+A stress test takes down one *target* (an institution or a city) at a time, from many starts. Most
+outages are only *screened*, that is, estimated without consensus. A *remedy* is a changed setting
+that the test compares with the original. Value is *held up* while it waits because of the outage.
+The first *sheet* of the page has the findings, and later ones have the details.
+"""
 
 from __future__ import annotations
 
@@ -35,8 +41,8 @@ NAMED_TARGETS: Final = 3
 """The largest number of targets that a sentence names instead of counting them."""
 
 
-def basis(analysis: Analysis) -> str:
-    """The main assumptions, for the first sheet."""
+def main_assumptions(analysis: Analysis) -> str:
+    """The paragraph of main assumptions that ends the first sheet."""
     findings = analysis.findings
     has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
     has_auction = any(auction_times(analysis.scenario))
@@ -59,7 +65,7 @@ def basis(analysis: Analysis) -> str:
         clauses.append(f"halts depend on the servers' assumed sites: {_places(analysis.scenario)}")
     if not findings.remedies:
         clauses.append("no remedy was tested")
-    if findings.without_outage:
+    if findings.without_outage:  # the money figures of the run without faults
         clauses += [
             f"{_credit(analysis.scenarios.values())}, and don't change their plans",
             "what fails never settles"
@@ -70,7 +76,7 @@ def basis(analysis: Analysis) -> str:
 
 
 def limits(findings: Findings) -> list[str]:
-    """Clauses on the waits that count, and on the starts that the search left out."""
+    """Clauses on how long value must wait to count, and on the starts that the search left out."""
     scope = findings.scope
     clauses = []
     if scope.held_up_after_us:
@@ -86,6 +92,7 @@ def limits(findings: Findings) -> list[str]:
 
 
 def _credit(scenarios: Iterable[Scenario]) -> str:
+    """A clause on whether banks can borrow during the day in all, some or none of the scenarios."""
     lends = {any(map(_draws_credit, scenario.workload)) for scenario in scenarios}
     if True not in lends:
         return "banks have no intraday credit"
@@ -96,11 +103,12 @@ def _credit(scenarios: Iterable[Scenario]) -> str:
 def _draws_credit(workload: Workload) -> bool:
     if isinstance(workload, Script):
         return any(step.tx == "CREDIT_DRAW" for step in workload.steps)
+    # A haircut of ``NO_CREDIT`` (100 %) leaves the collateral without value.
     return isinstance(workload, IntradayCredit) and workload.haircut < NO_CREDIT
 
 
 def assumed_cities(analysis: Analysis) -> list[str]:
-    """The loader's doubts about who is in a tested city."""
+    """The scenario's warnings about who is assumed to be in which city, if a city is tested."""
     for row in analysis.rows:
         if analysis.ranking.outage(row).is_city:
             return [sentences([text]) for text in city_warnings(analysis.scenarios[row.point])]
@@ -108,7 +116,7 @@ def assumed_cities(analysis: Analysis) -> list[str]:
 
 
 def auctions(analysis: Analysis) -> str:
-    """The times of a scenario's only auction, which explain much of the grid."""
+    """A sentence on the times of the scenario's auction; empty unless it has exactly one."""
     scenario = analysis.scenario
     planned = [workload for workload in scenario.workload if isinstance(workload, Auction)]
     if len(planned) != 1:
@@ -125,8 +133,8 @@ def auctions(analysis: Analysis) -> str:
     )
 
 
-def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
-    """Describe the settings and faults of the finished runs."""
+def describe_runs(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
+    """Sentences on the number of finished runs, and on their targets, settings and faults."""
     labelled = cases(ranking)
     targets = {case.target for case in labelled.values()}
     starts = Axes(ranking, ranking.assets[0]).starts
@@ -137,16 +145,17 @@ def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
         words += f", at {len(starts):,} starts from {starts[0]} to {starts[-1]}"
     values = labels(ranking).values()
     settings = [
-        f"the {name} set to {_either(own[place] for own in values)}"
+        f"the {name} set to {_either(run_labels[place] for run_labels in values)}"
         for place, name in other_settings(ranking).items()
     ]
     if settings:
         words += f", with {listed(settings)}"
-    faults = _either(listed(list(_varied_faults(scenarios[it], it))) for it in labelled)
+    faults = _either(listed(list(_varied_faults(scenarios[point], point))) for point in labelled)
     return sentences([words, faults and f"in each, {faults}"])
 
 
 def _varied_faults(scenario: Scenario, point: Point) -> Iterator[str]:
+    """Yield a phrase for each fault that the overrides in ``point`` change."""
     tables = {parse_setting(setting).field.partition(".")[0] for setting in point}
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in tables:
@@ -155,6 +164,7 @@ def _varied_faults(scenario: Scenario, point: Point) -> Iterator[str]:
 
 
 def _either(words: Iterable[str]) -> str:
+    """Join the first few distinct alternatives with "or"."""
     return " or ".join(first_few(words))
 
 
@@ -168,7 +178,7 @@ def _network(scenarios: Sequence[Scenario]) -> str:
 def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterator[str]:
     """Yield a paragraph for each assumption that the scenarios make."""
     used = [scenarios[row.point] for row in ranking.rows]
-    protocols = _either(it.consensus.protocol for it in used)
+    protocols = _either(scenario.consensus.protocol for scenario in used)
     yield (f"Outages are ranked by {ranking.metric.label} ({ranking.metric.plain_meaning}).")
     if ranking.figure == HELD_UP:
         yield (
@@ -180,6 +190,7 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
             "it, a rough model of the payment queue chooses the starts."
         )
     yield _network(used)
+    # The selector ``<party>.desk`` names the system from which a party sends.
     if any(".desk" in setting for point in scenarios for setting in point):
         yield "An institution's “own system” sends its instructions. Its validator keeps running."
     yield f"The validators use the consensus protocol {protocols}. {ASSUMED['simulated']}"
@@ -212,6 +223,7 @@ def _queues_payments(workload: Workload) -> bool:
 
 
 def _auctions(scenario: Scenario) -> Iterator[str]:
+    """Yield a clause on the timetable of each auction."""
     clock = clock_of(scenario)
     for auction in scenario.workload:
         if isinstance(auction, Auction):
@@ -220,7 +232,8 @@ def _auctions(scenario: Scenario) -> Iterator[str]:
 
 
 def _places(scenario: Scenario) -> str:
-    """The number of validators in each city."""
+    """A phrase with the number of validators in each city, such as "2 in Karachi and 2 in
+    Lahore"."""
     stated = node_cities(scenario)
     counts = Counter(
         f"in {city_name(seat.city)}" + ("" if seat.id in stated else " by default")
@@ -230,6 +243,7 @@ def _places(scenario: Scenario) -> str:
 
 
 def _close(scenario: Scenario) -> str:
+    """A phrase for the time after which money without a deadline is late."""
     calendar = scenario.calendar
     if not clock_of(scenario).is_real:
         return "after the end of its day, which this scenario compresses"

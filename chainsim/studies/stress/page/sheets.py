@@ -1,4 +1,10 @@
-"""The page of a stress test: one sheet with the findings, and then the details and the method."""
+"""Collects the content of a stress test's HTML page, and renders ``stress_test.html`` with it.
+
+The page prints as several *sheets*. The first has the findings, a curve of the worst outage and a
+grid of the harm by target and start. Later ones have the details of single runs, and the method. A
+*remedy* is a changed setting that the test compares with the original. A run's *story* is its
+account of what happened, which only full runs have; *screened* runs are quick estimates.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +37,7 @@ from scenarios.values.units import MINUTE_US
 
 GRID_LINES: Final = 10
 GRID_LINES_BELOW_REMEDIES: Final = 4
-"""The numbers of targets for which the first sheet has room."""
+"""The number of targets in the first sheet's grid, which is smaller below a table of remedies."""
 
 
 class Sheet(NamedTuple):
@@ -65,7 +71,7 @@ def stress_page(
         findings=findings,
         ranking=ranking,
         sheets=sheets,
-        tested=opening.tested(findings) or method.trial(ranking, analysis.scenarios),
+        tested=opening.tested(findings) or method.describe_runs(ranking, analysis.scenarios),
         without_outage=opening.without_outage(findings, money),
         waiting_for_cash=opening.waiting_for_cash(findings, money),
         verdicts=list(opening.verdicts(findings, money)),
@@ -75,25 +81,28 @@ def stress_page(
         auctions=method.auctions(analysis),
         design=Design(analysis.scenario, ranking.settings),
         sentences=sentences,
-        basis=method.basis(analysis),
+        basis=method.main_assumptions(analysis),
         cases=list(_cases(analysis)),
         recoveries=_recoveries(analysis.rows),
         time_to_recover=_time_to_recover,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
-        summary=opening.best_remedy([own.setting for own in findings.remedies], money),
+        summary=opening.best_remedy([tested.setting for tested in findings.remedies], money),
         version=__version__,
     )
 
 
 def _losses(harm: remedy.Harm, money: Money) -> str:
-    """A cell of the table of remedies. Whole minutes could hide the gain behind a verdict."""
+    """The cell of the table of remedies that states one harm."""
+    # Delays are exact, since whole minutes could hide the gain on which a remedy's verdict rests.
     words = remedy_wording.losses(harm, money.spoken, remedy_wording.exact_delay)
     return words or ("no harm" if harm else "unknown")
 
 
 def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
+    """Build the first sheet's part on one asset."""
     section = wording.section
+    # The curve shows the outage that holds up most value, or else the worst by the ranking.
     outage = section.hold_up.outage if section.hold_up else section.targets[0]
     curve = Markup()
     if story := analysis.row(outage).money.story:
@@ -107,7 +116,7 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
 
 
 def _cases(analysis: Analysis) -> Iterator[Case]:
-    """Yield the runs of the findings and the longest halt, each once."""
+    """Yield each run that a finding quotes, and the run with the longest halt, each once."""
     outages = []
     for section in analysis.findings.sections:
         findings = (section.hold_up, section.failure, section.finish, section.overrun)
@@ -115,8 +124,9 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
     rows = [analysis.row(outage) for outage in outages if outage]
     full = [row for row in analysis.rows if row.halt_us and not row.is_screened]
     if full:
-        # Of equally long halts, one that is described anyway is taken.
+        # Among halts of the same whole minutes, ``max`` prefers a run that is described anyway.
         rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
+    # The dictionary removes duplicates.
     for row in {(row.point, row.seed): row for row in rows}.values():
         if story := row.money.story:
             yield Case(analysis.outage(row, ""), row, story)
@@ -129,8 +139,11 @@ def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:
 
 
 def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
-    """Sentences on the slowest of some recoveries. The objective of two hours is left out, because
-    the assumed length of the outage decides it."""
+    """Sentences on the longest stop of the ledger, and on the slowest recovery after a fault.
+
+    The objective of recovering within two hours is left out, because the assumed length of the
+    outage decides whether it is met.
+    """
     longest = max(recoveries, key=lambda recovery: (not recovery.is_over, recovery.longest_us))
     slowest = max(recoveries, key=lambda recovery: recovery.after_fault_us or -1)
     stop = "the longest stop" if recoveries[1:] else "the stop"

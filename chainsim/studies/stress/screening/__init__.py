@@ -1,13 +1,19 @@
 """Screening: estimates what an outage costs from a run of the market alone, without consensus.
 
+The *market* is the scenario's planned transactions, the *dispatcher* that decides when each is
+sent, and the ledger. A stress test screens many outages, and simulates only the worst in full.
+
     faults ──> probe ──> schedule ──> market ──> table of settlements ──> estimate
 
-``probe`` runs the real network briefly and lightly loaded, and notes in a ``schedule`` who can be
-served when, and how fast. ``market`` lets that schedule serve the real dispatcher and ledger.
-``estimates`` runs only the part of the day that an outage changes, and sums it up with the code of
-a full run. ``refusals`` names what a schedule can't express, and ``races`` finds the outages that
-could meet an authority's order. Start reading at ``rows``, which connects them.
+- ``rows`` connects the other modules; start reading there.
+- ``probe`` simulates the whole network briefly, under a light load.
+- ``schedule`` holds the probe's result: which client can be served when, and how fast.
+- ``market`` runs the real dispatcher and ledger with that schedule in place of a network.
+- ``estimates`` runs only the part of the day that an outage changes, and sums up the cost.
+- ``refusals`` rejects the scenarios that a schedule can't express.
+- ``races`` finds the outages that could coincide with an authority's order, such as a freeze.
 
-If ``plain_plan`` allows it, ``fast_market`` and ``fast_estimates`` give the same results without a
-transaction or a row for each payment. They keep sums in ``net_debits`` and ``punctual`` instead.
+If ``plain_plan`` finds that all payments are simple enough, ``fast_market`` and ``fast_estimates``
+give the same results without a transaction or a table row for each payment. They keep sums in
+``net_debits`` and ``punctual`` instead.
 """

@@ -1,8 +1,13 @@
 """Estimates the cost of an outage from the part of the market's run that it changes.
 
-An outage starts from the undisturbed market. It stops at the first *landmark* after it at which
-nothing is open and the ledger equals the undisturbed one, since the rest of both runs is the same.
-Only the rows that end in between are compared; all others are those of the undisturbed run.
+A ``Market`` runs a scenario's transactions on a ledger, without consensus. It first runs
+*undisturbed*, that is, without faults, and its state is recorded at about a hundred times, the
+*landmarks*. A run with an outage branches off, and stops at a later landmark at which nothing is
+open and the ledger equals the undisturbed one, since the rest of both runs is the same.
+
+A *row* (``Movement``) is one payment, trade or other settlement. Only the rows that end before that
+landmark are *joined*: compared with their *twins*, the same settlements in the undisturbed run. A
+party's *net debit* is what it has paid minus what it has received on a day.
 """
 
 from __future__ import annotations
@@ -46,7 +51,8 @@ from nodes.ledger.values.receipts import NETTING, Receipt
 LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""
 _HISTORY: Final = frozenset((kinds.PAYMENT, kinds.REFERENCE, kinds.QUEUE))
-"""The kinds of ledger entry that record when, and in which order, payments arrived."""
+"""The kinds of ledger entry that record when, and in which order, payments arrived. They are left
+out when two states are compared."""
 _SELF_CONTAINED: Final = ("payment", "transfer")
 """The kinds of row that nothing changes once they have ended, unlike a refused bid."""
 
@@ -66,6 +72,7 @@ class Window(NamedTuple):
 
     start_us: int
     stop_us: int
+    """The landmark at which the market had recovered; ``NEVER_US`` if it never did."""
 
     def may_change(self, row: Movement) -> bool:
         """Whether a row may differ between the runs with and without the outage."""
@@ -84,7 +91,7 @@ class Undisturbed:
         self.landmarks: Final[list[_Landmark]] = []
         market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
         self.other_receipts: Final[list[tuple[int, Receipt]]] = []
-        """The times and the receipts of all but queued payments that changed a balance."""
+        """The time and the receipt of everything that changed a balance, except queued payments."""
         market.audit.followers.append(self._on_receipt)
         validators = market.ledger.configuration
         for at_us in sorted({0, *(step.at_us for step in setup.plan[::stride])}):
@@ -93,12 +100,14 @@ class Undisturbed:
             self.landmarks.append(_Landmark(at_us, state_of(market), market.restart_peaks()))
         market.run()
         self.changes_validators: Final = market.ledger.configuration != validators
-        """If so, the probe's network, which has the validators of genesis, is the wrong one."""
+        """Whether the validator set changes. If so, the network's speed and outages, which were
+        measured with the validators of genesis, don't apply."""
         requests, table = market.tables()
         self.requests: Final = requests
         self.table: Final = replace(table, liquidity=self._peaks_from(0, {}))
         self.unchanged: Final = _joined_with_itself(self.table)
-        """The rows as a joined table has them if an outage doesn't change them."""
+        """The rows in the form that they have in a joined table if an outage doesn't change
+        them."""
         self._valuation: Final = Valuation(setup.scenario, setup.genesis)
         self._harm: Final = total_harm(self.table, self._valuation)
         self._queued: Final = queued(self.table, self._valuation)
@@ -111,10 +120,10 @@ class Undisturbed:
     def estimate(self, market: Market, schedule: OutageSchedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
         window = self.run_outage(market, schedule)
-        requests, own = market.tables(window.may_change)
+        requests, disturbed = market.tables(window.may_change)
         twins = list(filter(window.may_change, self.table.rows))
         unchanged = (row for row in self.unchanged if not window.may_change(row))
-        table = self.joined(own, twins, unchanged, window)
+        table = self.joined(disturbed, twins, unchanged, window)
         return self.money(table, schedule.away, market.turns(), Punctual(), requests)
 
     def run_outage(self, market: Market, schedule: OutageSchedule) -> Window:
@@ -130,7 +139,11 @@ class Undisturbed:
         unchanged: Iterable[Movement],
         window: Window,
     ) -> SettlementTable:
-        """The table of a whole run, from its ``own`` rows that may differ from their ``twins``."""
+        """The table of a whole run with an outage.
+
+        ``own`` has the rows that the outage may have changed, and ``twins`` the same settlements in
+        the undisturbed run. The other rows are ``unchanged``.
+        """
         table = Join(own, replace(self.table, rows=twins), None).table
         return replace(
             table,
@@ -148,8 +161,12 @@ class Undisturbed:
         punctual: Punctual,
         requests: Requests | None = None,
     ) -> Money:
-        """The figures of a joined table, and of the ``punctual`` payments that it lacks.
-        A plan without orders of authorities doesn't need the outage's own ``requests``."""
+        """Sum up a joined table into the money figures of a run.
+
+        ``away`` says when nodes were down or cut off, and ``turns`` when steps only waited behind
+        absent parties. ``punctual`` sums up the on-time payments that the table lacks. The outage's
+        own ``requests`` are needed only if the plan has orders of authorities.
+        """
         scenario = self._setup.scenario
         requests = replace(requests or self.requests, away=away)
         whole = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
@@ -157,7 +174,8 @@ class Undisturbed:
         lines = punctual.added_to(totals.totals)
         lines.sort(key=lambda line: (line.asset in table.units, line.asset))
         totals = replace(totals, total_harm=total_harm(whole, self._valuation))
-        # As in a full run, what an order rightly blocks is no harm. Only the setbacks show that.
+        # As in a full run, what an authority's order rightly blocks is no harm. Only the
+        # ``setbacks``, which list each delayed or failed settlement, tell those cases apart.
         if any(row.blocked_by for row in table.rows):
             totals = replace(totals, setbacks=setbacks_of(table))
         harms: dict[Harm, bool] = {
@@ -184,12 +202,16 @@ class Undisturbed:
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:
-        """Return the time of the landmark at which the market stopped, or else ``NEVER_US``."""
+        """Run the market until it equals the undisturbed one at a landmark after ``served_us``.
+
+        Return that landmark's time, or ``NEVER_US`` if the market had to run to its end.
+        """
         after_us = max(served_us, market.now_us)
         later = [
             mark for mark in self.landmarks if mark.at_us > after_us and mark.state is not None
         ]
-        # A market recovers soon or never, and a comparison is slow. So the steps double.
+        # A market recovers soon or never, and a comparison is slow. So only the 1st, 2nd, 4th,
+        # 8th, ... landmark is compared.
         number = 1
         while number <= len(later):
             landmark = later[number - 1]
@@ -201,7 +223,8 @@ class Undisturbed:
         return NEVER_US
 
     def _peaks_from(self, at_us: int, earlier: Peaks) -> Peaks:
-        """The largest net debits of a run that had ``earlier`` ones, and then was undisturbed."""
+        """The largest net debits of a run that had ``earlier`` ones and is undisturbed from
+        ``at_us`` on."""
         return highest([earlier, *(mark.peaks for mark in self.landmarks if mark.at_us >= at_us)])
 
 
@@ -216,6 +239,7 @@ def highest(periods: Iterable[Peaks]) -> Peaks:
 
 
 def _joined_with_itself(table: SettlementTable) -> list[Movement]:
+    """The rows of a table, each compared with itself as its twin."""
     # The join would leave a payment that is on time as it is, and most rows are such.
     skipped: list[Movement] = []
     rows: list[Movement] = []
@@ -227,14 +251,16 @@ def _joined_with_itself(table: SettlementTable) -> list[Movement]:
 
 
 def _timeless(entry: object) -> object:
-    """A ledger entry without the arrival of a trade that has left the queue."""
+    """A ledger entry in a form that can be compared between runs: a trade that has left the queue
+    loses its time of arrival there."""
     if isinstance(entry, Instruction) and entry.status != "MATCHED":
         return replace(entry, arrival=UNSET)
     return entry
 
 
 def state_of(market: Market) -> object:
-    """All that decides the rest of an undisturbed run; None while a step is under way."""
+    """A comparable value with everything that decides the rest of a run without further faults: net
+    positions, queued payments and ledger entries. None while a step is under way."""
     if not market.is_quiet:
         return None
     ledger, reader = market.ledger, market.ledger.reader()

@@ -1,7 +1,11 @@
-"""Estimates outages on the fast path, and proves that path against the ordinary one.
+"""Estimates the cost of outages on the *fast path*, and checks it against the ordinary path.
 
-A payment that an outage doesn't change costs one comparison. One that stays on time is added to
-sums. Only the others get rows, which the code of a full run judges and compares.
+The ordinary path (``estimates``) makes a table row for each payment. A ``FastMarket`` only reports
+each payment's *fate*: its state and when it ended. A payment that an outage doesn't change then
+costs one comparison, and one that stays on time (*punctual*) is added to sums. Only the others get
+rows, which are compared with their *twins* in the *undisturbed* run, the one without faults.
+
+A payment's *position*, or ``step``, is its index in the plan.
 """
 
 from __future__ import annotations
@@ -39,8 +43,10 @@ class FastEstimates:
         self._twins: Final[dict[int, Movement]] = {}
         """The undisturbed row of each payment, by position."""
         self._on_time: Final[dict[int, tuple[int, int]]] = {}
-        """For each payment that is punctual without faults: when it settles, and its limit."""
+        """For each payment that is punctual without faults, by position: when it settles, and the
+        latest time at which it would still be punctual."""
         self._others: Final[list[Movement]] = []
+        """The undisturbed rows that are not payments, such as trades."""
         for row in baseline.table.rows:
             if row.kind != "payment":
                 self._others.append(row)
@@ -60,8 +66,8 @@ class FastEstimates:
         }
 
     def is_reproduced_by(self, market: FastMarket) -> bool:
-        """Run a new market without faults; return whether it has the ordinary path's states, net
-        debits, times of settlement and figures."""
+        """Run a new fast market without faults, and return whether it agrees with the ordinary path
+        in its states, times of settlement, net debits and money figures."""
         baseline = self._baseline
         peaks = []
         for landmark in baseline.landmarks:
@@ -90,52 +96,58 @@ class FastEstimates:
         return self._money(market, self._baseline.run_outage(market, schedule))
 
     def _money(self, market: FastMarket, window: Window) -> Money:
-        punctual, listed = self._sort(market.fates, window)
+        """The money figures of a market whose outage changed the part of the run in ``window``."""
+        punctual, needs_row = self._split_punctual(market.fates, window)
+        # Build the records that the ordinary path would have for the payments that need a row.
         steps = []
         accepted = []
-        for position in sorted(listed):
+        for position in sorted(needs_row):
             step, row = self._records(position, market.fates[position])
             steps.append(step)
             if row:
                 accepted.append(row)
-        requests, own = market.tables(
+        requests, disturbed = market.tables(
             lambda row: row.kind == "payment" or window.may_change(row), steps, accepted
         )
+        # Compare the rows that may have changed with their twins, and copy all the others.
         twins = [
             *filter(window.may_change, self._others),
-            *map(self._twins.__getitem__, sorted(listed)),
+            *map(self._twins.__getitem__, sorted(needs_row)),
         ]
         unchanged = [row for row in self._unchanged_others if not window.may_change(row)]
-        unchanged += (row for step, row in self._unpunctual.items() if step not in listed)
-        table = self._baseline.joined(own, twins, unchanged, window)
+        unchanged += (row for step, row in self._unpunctual.items() if step not in needs_row)
+        table = self._baseline.joined(disturbed, twins, unchanged, window)
         return self._baseline.money(table, requests.away, market.turns(), punctual)
 
-    def _sort(self, fates: Mapping[int, Fate], window: Window) -> tuple[Punctual, set[int]]:
+    def _split_punctual(
+        self, fates: Mapping[int, Fate], window: Window
+    ) -> tuple[Punctual, set[int]]:
         """The sums of the punctual payments, and the positions of those that need a new row."""
         punctual = self._punctual.copy()
-        listed = set()
+        needs_row = set()
         for step, (state, at_us) in fates.items():
             if at_us is None and window.stop_us != NEVER_US:
                 continue  # the market has recovered, so it ends as it does without faults
             if step not in self._on_time:
-                listed.add(step)
+                needs_row.add(step)
                 continue
             undisturbed_us, limit_us = self._on_time[step]
             if state != OK or at_us is None or at_us > limit_us:
                 punctual.remove(self._payments[step], undisturbed_us)
-                listed.add(step)
+                needs_row.add(step)
             elif at_us != undisturbed_us:
                 punctual.move(self._payments[step], undisturbed_us, at_us)
-        return punctual, listed
+        return punctual, needs_row
 
     def _records(self, position: int, fate: Fate) -> tuple[RequestRow, Movement | None]:
-        """A payment's request and, if the queue accepted it, its obligation."""
+        """A payment's row in the table of requests and, if the queue accepted the payment, its row
+        in the table of settlements."""
         state, at_us = fate
         planned = self._baseline.requests.planned[position]
         step = RequestRow(
             planned.client, 0, planned.due_us, step=position, type=planned.type, plan=planned.plan
         )
-        if state not in (OK, EXPIRED, QUEUED):
+        if state not in (OK, EXPIRED, QUEUED):  # refused, or not yet executed
             return replace(step, code=state, batch=Agreement(executed_us=at_us)), None
         id_ = self._payments[position].id
         step.digest = id_.encode()

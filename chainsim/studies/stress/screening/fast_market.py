@@ -1,8 +1,13 @@
-"""The fast path: a market whose plain payments need no transactions, blocks or receipts.
+"""A faster ``Market``, whose plain payments need no transactions, blocks or receipts.
 
-Payments keep the times that blocks would give them, but go straight to the rules of the queue. The
-ledger executes a block only if that has another transaction, or may settle or expire a trade.
-A payment also skips the dispatcher if it waits for no step, and no step can come to wait for it.
+A ``Market`` runs a scenario's *steps* (planned transactions) on a ledger without consensus, to
+estimate the cost of an outage. A payment is *plain* if only its cash, its deadline or a full queue
+can stop it (see ``plain_plan``). Its *position* is its index in the plan.
+
+Payments keep the times that blocks would give them, but go straight to the rules of the ledger's
+payment queue. The ledger executes a block only if that has another transaction, or may settle or
+expire a trade. A payment also skips the *dispatcher*, which holds steps back until earlier ones
+have results, if it waits for no step and no step can come to wait for it.
 """
 
 from __future__ import annotations
@@ -62,6 +67,7 @@ class FastMarket(Market):
         self._timetable: Final = clock_of(setup.scenario).timetable
         self._answer_us: Final = setup.world.settings.answer_us
         self._unawaited: Final = _unawaited(self._steps, payments, self._answer_us)
+        """By position: the payment if no other step can come to wait for it, and else None."""
         self.fates: dict[int, Fate] = {}
         """The due payments by position, except those that ended during ``advance``."""
         self._offered: PlannedPayment | None = None
@@ -69,8 +75,11 @@ class FastMarket(Market):
         self._open_steps: Final[list[DispatchStep]] = []
         """The steps other than payments that may be unfinished."""
         self._starts_us = [NEVER_US]
+        """The times at which the outage may stop serving a client, with a sentinel at the end."""
         self._midnight_us = 0
+        """When the next day begins."""
         self._expiry_us = NEVER_US
+        """The earliest deadline of a trade; the first block after it must be a real one."""
 
     @property
     def is_quiet(self) -> bool:
@@ -92,12 +101,13 @@ class FastMarket(Market):
     # Sending
 
     def _on_due(self, until_us: int) -> None:
+        """Send the next step by the fastest way that gives the same result."""
         if self._pay_singly(until_us):
             return
         step = self._steps[self._due]
         if step.index not in self._payments:
             self._store()
-            if step.place:
+            if step.place:  # only a step with a place in the dispatcher's order is waited for
                 self._open_steps.append(step)
         else:
             self.fates[step.index] = "", None
@@ -124,9 +134,10 @@ class FastMarket(Market):
             if payment.payer not in leads_us:
                 leads_us[payment.payer] = self._lead_us(self._clients[payment.payer], due_us)
             lead_us = leads_us[payment.payer]
-            if lead_us is None or not self._is_sure(payment, 0):
+            if lead_us is None or not self._needs_one_attempt(payment, 0):
                 break
             block_us = self._block_from_us(due_us + lead_us)
+            # The block must come before the next step is due, or that step might share it.
             if block_us >= until_us or block_us >= self._times_us[self._due + 1]:
                 break
             self._due += 1
@@ -136,10 +147,13 @@ class FastMarket(Market):
         return self._due > first
 
     def _send_directly(self, step: DispatchStep) -> bool:
-        """Send a payment without the dispatcher, if that makes no difference; return whether so."""
+        """Send a payment without the dispatcher if that makes no difference; return whether it was
+        sent."""
         payment = self._unawaited[step.index]
         ahead = len(self._waiting) + len(self._pool)
-        if payment is None or ahead >= self._block_room or not self._is_sure(payment, ahead):
+        if payment is None or ahead >= self._block_room:
+            return False
+        if not self._needs_one_attempt(payment, ahead):
             return False
         lead_us = self._lead_us(step.client, self.now_us)
         if lead_us is None:
@@ -151,8 +165,11 @@ class FastMarket(Market):
         return True
 
     def _lead_us(self, client: NodeId, due_us: int) -> int | None:
-        """The time until a client's payment is ready for a block; None unless it would be sent at
-        once, and be answered before later payments cease to overlap it."""
+        """The time from a client's payment being due until it is ready for a block.
+
+        None if the payment can't skip the dispatcher: it would not be sent at once, or its answer
+        would take so long that later payments would have to wait for it.
+        """
         pace = self._pace
         lead_us = pace.links_us[client] + pace.agreement_us
         is_prompt = (
@@ -162,12 +179,15 @@ class FastMarket(Market):
         )
         return lead_us if is_prompt else None
 
-    def _is_sure(self, payment: PlannedPayment, ahead: int) -> bool:
-        """Whether a payment needs no second attempt. The dispatcher may give it one if the queue is
-        full while another kind of step is unfinished."""
+    def _needs_one_attempt(self, payment: PlannedPayment, ahead: int) -> bool:
+        """Whether a payment, with ``ahead`` requests before it, will certainly not be sent again.
+
+        The dispatcher may retry it if the queue is full while another kind of step is unfinished.
+        """
         return not self._open_steps or self._queue.has_room(payment.payer, ahead)
 
     def note(self, record: Note) -> None:
+        """Take a trace record from the dispatcher, but keep those of payments out of the tables."""
         payment = None
         if not isinstance(record, records.AccessChanged) and record.step is not msgspec.UNSET:
             payment = self._payments.get(record.step)
@@ -198,8 +218,10 @@ class FastMarket(Market):
                 tickets.append(request)
             else:
                 others.append(request)
-        dispatched = [each for each in tickets if self._steps[each.payment.step].state == "sent"]
-        self._execute_payments([each.payment for each in tickets], dispatched, tuple(others))
+        dispatched = [
+            ticket for ticket in tickets if self._steps[ticket.payment.step].state == "sent"
+        ]
+        self._execute_payments([ticket.payment for ticket in tickets], dispatched, tuple(others))
 
     def _execute_payments(
         self,
@@ -207,13 +229,16 @@ class FastMarket(Market):
         dispatched: Sequence[_Ticket],
         others: tuple[Request, ...],
     ) -> None:
-        """Execute a block of payments, of which some were ``dispatched``, and of other requests."""
+        """Execute a block of ``payments`` and ``others``. ``dispatched`` has the tickets of the
+        payments that the dispatcher sent, and so awaits answers for."""
         now_us = self.now_us
         queue = self._queue
         if now_us >= self._midnight_us:
             self._begin_day()
+        # A block bears the time of its proposal, and the chain's time never goes back.
         time_us = self._chain.time_us = max(self._chain.time_us, now_us - self._pace.agreement_us)
         needs_ledger = bool(others) or time_us > self._expiry_us
+        # Enter the payments into the queue. The last one of a block may settle at once.
         settled = []
         for payment in payments:
             try:
@@ -223,6 +248,7 @@ class FastMarket(Market):
                     self.fates[payment.step] = QUEUED, None
             except Refused as refusal:
                 self.fates[payment.step] = refusal.code, now_us
+        # End the block in the queue, unless the ledger will do so below.
         expired: Sequence[PlannedPayment] = ()
         if queue.waiting and not needs_ledger:
             expired, netted = queue.settle(time_us)
@@ -233,6 +259,7 @@ class FastMarket(Market):
         is_full = len(payments) + len(others) == self._block_room
         if dispatched or self._open_steps or is_full:
             self._report(payments, dispatched, settled, is_full)
+        # Let the ledger execute a real block, and read back what that did to the queue.
         if needs_ledger or queue.may_fund_trade(settled):
             self._store()
             block = self._append(others)
@@ -256,6 +283,8 @@ class FastMarket(Market):
         codes = {}
         for ticket in dispatched:
             state, _ = self.fates[ticket.payment.step]
+            # A payment that entered the queue succeeded as a transaction, whatever came of it
+            # later.
             code = codes[ticket.digest] = OK if state in (QUEUED, EXPIRED) else state
             self._reply(ticket.sender, ticket.number, code, b"")
         while self._open_steps and self._open_steps[-1].state == "done":
@@ -276,12 +305,13 @@ class FastMarket(Market):
         drive(self._dispatcher, self, event)
 
     def _begin_day(self) -> None:
+        """Book the net debits of the day that has ended, and find the next midnight."""
         self._debits.book()
         _, start_us, length_us = self._timetable.day_at(self.now_us)
         self._midnight_us = start_us if self.now_us < start_us else start_us + length_us
 
     def _store(self) -> None:
-        """Bring the books, the dispatcher and the ledger up to date with the payments."""
+        """Bring the audit's books, the dispatcher and the ledger up to date with the payments."""
         self._debits.book()
         self._dispatcher.set_balances(self._queue.free)
         self._queue.store()
@@ -290,9 +320,13 @@ class FastMarket(Market):
 def _unawaited(
     steps: Sequence[DispatchStep], payments: Mapping[int, PlannedPayment], answer_us: int
 ) -> list[PlannedPayment | None]:
-    """By position, and one beyond the last: the payment if all steps that are due within
-    ``answer_us`` of it are payments that may overlap it, or else None."""
+    """Find the payments for which no later step can come to wait.
+
+    The list has an item for each position, and a final None. An item is the payment if all steps
+    that are due within ``answer_us`` after it are payments that may overlap it, and else None.
+    """
     unawaited: list[PlannedPayment | None] = [None] * (len(steps) + 1)
+    # The time of the nearest later step that would wait for earlier ones.
     barrier_us = NEVER_US
     for step in reversed(steps):
         if step.index not in payments or (step.place and step.place.overlap_us < answer_us):

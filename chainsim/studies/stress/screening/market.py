@@ -1,4 +1,13 @@
-"""Runs the plan, the dispatcher and the ledger of a scenario without nodes, hashes or checks."""
+"""Runs a scenario's business on one ledger, without nodes, consensus, hashes or checks.
+
+A stress test uses this to *screen* an outage: to estimate its cost quickly. The *plan* lists the
+transactions (*steps*) with their times, and the real *dispatcher* decides when each is sent. Two
+values stand in for the network: a ``Pace`` says how long messages and blocks take, and an
+``OutageSchedule`` says when clients can't be served.
+
+A sent request waits until it could have reached a block, then enters the pool, and is executed with
+the next block. Its result returns to the dispatcher as an event.
+"""
 
 from __future__ import annotations
 
@@ -44,12 +53,16 @@ class Waiting(NamedTuple):
 
     ready_us: int
     order: int
+    """A serial number, which breaks ties in the heap."""
     request: Request
 
 
 class Market:
-    """A market whose network is a ``OutageSchedule``. It starts undisturbed, at time 0.
-    It is the ``Outlet`` of its dispatcher."""
+    """A small event loop for the business of one run. It starts at time 0, without faults.
+
+    The dispatcher acts through the methods ``set_alarm``, ``withhold``, ``report``, ``note`` and
+    ``submit``, which make up its ``Outlet`` protocol.
+    """
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
         """``setup`` is the scenario's simulation without faults, which is never run."""
@@ -75,19 +88,25 @@ class Market:
             scenario, suite, setup.plan, self._log.planned_us, late_us
         )
         self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
+        """Whether the protocol makes blocks at a fixed rhythm, even without requests."""
         self._block_room: Final = context.block_room or context.parameters.block_max_txs
         self._replaced_us = 0
+        """When a dead leader is replaced; 0 until a request has started the replacement."""
         self._holds: Final[list[Hold]] = []
+        """The periods for which the dispatcher held steps back."""
         self._order: Final = count()
         self._events: Final[list[tuple[int, int, Event | Pace]]] = []
+        """A heap of (time, serial number, event)."""
         self._waiting: Final[list[Waiting]] = []
         self._pool: Final = Mempool(per_client_limit=maxsize, total_limit=maxsize)
         """A validator's pool, which takes turns among the clients. It has no limit, because clients
         send again what a real one has no room for."""
         self._clients: Final = {party: client for client, party in setup.clients.items()}
         self._numbers: Final = Counter[NodeId]()
-        self._due = self._unanswered = self._block_us = self.now_us = 0
-        """The numbers of due steps and open requests, and the times of the last block and event."""
+        self._due = 0
+        """The number of steps that have become due, which is also the index of the next."""
+        self._unanswered = self._block_us = self.now_us = 0
+        """The number of open requests, the time of the last block, and the current time."""
 
     @property
     def is_quiet(self) -> bool:
@@ -120,7 +139,8 @@ class Market:
                 self._execute_block()
 
     def restart_peaks(self) -> Peaks:
-        """Return a mapping that will hold the largest net debits from now until the next call."""
+        """Return a mapping that will hold each party's largest net debit (paid minus received on a
+        day) from now until the next call."""
         peaks = self.settlements.liquidity.peaks = {}
         return peaks
 
@@ -130,7 +150,7 @@ class Market:
         return self.is_quiet and self._due == len(self._steps)
 
     def requests(self) -> Requests:
-        """The requests, as if the run ended in its present state."""
+        """The table of all requests and their results, as if the run ended in its present state."""
         duration_us = self._setup.scenario.duration
         return read_requests(
             self._log,
@@ -158,9 +178,10 @@ class Market:
         )
 
     def turns(self) -> Turns:
-        """The periods in which a step has only waited for its turn."""
+        """The periods in which steps only waited for their turn behind absent parties."""
         schedule = self._schedule
         halts = schedule.halts
+        # The time that it took to replace a dead leader counts as a halt.
         if self._replaced_us and schedule.dead_leader:
             replacement = self._replaced_us - schedule.dead_leader.failover_us, self._replaced_us
             halts |= Spans([replacement])
@@ -186,6 +207,7 @@ class Market:
             self._holds.append(Hold(record.node, record.planned_us, record.at_us))
 
     def submit(self, order: Submit, now_us: int, _event_id: int) -> None:
+        """Send a client's request, which will reach the pool when the network could serve it."""
         client = order.client
         number = self._numbers[client] = self._numbers[client] + 1
         request = self._request(order, number)
@@ -239,8 +261,10 @@ class Market:
         return self._block_from_us(0 if self._pool else self._waiting[0].ready_us)
 
     def _block_from_us(self, ready_us: int) -> int:
+        """The time of the first block that can take a request which is ready at ``ready_us``."""
         interval_us = self._pace.interval_us
         at_us = max(ready_us, self._block_us + interval_us, self.now_us)
+        # A protocol with a fixed rhythm makes its block at the next whole number of intervals.
         return at_us + (self._block_us - at_us) % interval_us if self._is_periodic else at_us
 
     def _execute_block(self) -> None:
@@ -252,10 +276,11 @@ class Market:
         self._execute(requests)
 
     def _execute(self, requests: tuple[Request, ...]) -> None:
+        """Execute a block's requests. ``FastMarket`` overrides this to bypass the ledger."""
         self._append(requests)
 
     def _append(self, requests: tuple[Request, ...]) -> Block:
-        """Let the ledger execute a block, and tell all that follow it."""
+        """Let the ledger execute a block, and tell the logs, the audit, clients and dispatcher."""
         now_us = self.now_us
         batch = Batch(now_us - self._pace.agreement_us, requests)
         record, results = self._chain.execute(batch, now_us)

@@ -1,4 +1,10 @@
-"""Books many blocks of plain payments at once, without losing the largest net debits among them."""
+"""Books many blocks of payments at once, without losing the largest net debits among them.
+
+A party's *net debit* is what it has paid minus what it has received on a day. The ``Audit`` keeps
+its own *books* of all balances, from which the peak of each net debit is measured. ``FastMarket``
+settles payments without receipts for it. So this module remembers each payer's lowest balance, and
+later gives the audit two made-up receipts: one down to the lows, and one to the present balances.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +26,7 @@ class NetDebits:
     def __init__(
         self, audit: Audit, free: Mapping[Holding, int], payments: Iterable[PlainPayment]
     ) -> None:
-        """The caller keeps ``free`` up to date."""
+        """``free`` maps each (account, asset) to its spendable balance; the caller updates it."""
         self._audit: Final = audit
         self._free: Final = free
         self._lowest: Final[dict[Holding, int]] = {}
@@ -28,11 +34,12 @@ class NetDebits:
         holdings = {end for payment in payments for end in (payment.source, payment.target)}
         accounts = audit.books.accounts
         positions = Counter((accounts[account].owner, asset) for account, asset in holdings)
-        # Two accounts of one party are lowest at different times, so their lows don't add up.
+        # Two accounts of one party are lowest at different times, so their lows don't add up. If a
+        # party pays or receives an asset on several accounts, each block is booked separately.
         self._books_each_block: Final = len(positions) < len(holdings)
 
     def on_block(self, now_us: int, settled: Iterable[PlainPayment]) -> None:
-        """Note the balances after a block. All blocks until ``book`` must be of one day."""
+        """Note the payers' balances after a block. Call ``book`` before a new day begins."""
         self._settled_us = now_us
         for payment in settled:
             free = self._free[payment.source]
@@ -45,6 +52,8 @@ class NetDebits:
     def book(self) -> None:
         """Move the books to the lowest balances, and from there to the present ones."""
         books = self._audit.books
+        # A placeholder for the block's trace record, which has a time but no node, height or
+        # hashes.
         record = Executed(self._settled_us, "", 0, b"", b"", b"", b"", 0, False, None)
         for balances in (self._lowest, self._free):
             postings = []

@@ -1,10 +1,11 @@
 """Decides whether all queued payments of a plan are plain, and so can take the fast path.
 
-A payment is *plain* if nothing but its cash, its deadline and a full queue can stop it, however an
-outage delays or reorders the steps.
+The *plan* is a scenario's list of transactions (*steps*). A payment is *plain* if nothing but its
+cash, its deadline and a full queue can stop it, however an outage delays or reorders the steps.
 
-The fast path hands such payments straight to the ledger's queue. Each stress test first runs
-without faults on both paths. If they differ, it falls back to the ordinary one, and says so.
+The *fast path* (``fast_market``) estimates outages by handing such payments straight to the
+ledger's queue, without transactions or blocks. Each stress test first runs without faults on both
+paths. If they differ, it falls back to the ordinary one, and says so.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from nodes.ledger.transactions import PaymentQueue, decode, types_with
 from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
 HARMLESS_TYPES: Final = types_with("neutral")
+"""The other types of transaction that a plan of plain payments may contain."""
 
 
 class PlannedPayment(PlainPayment, frozen=True, gc=False):
@@ -29,14 +31,19 @@ class PlannedPayment(PlainPayment, frozen=True, gc=False):
 
 
 def plain_payments(genesis: Genesis, undisturbed: Requests) -> dict[int, PlannedPayment]:
-    """The plan's queued payments by position; empty unless they are all plain. The requests of the
-    ``undisturbed`` run show whether the ledger permits them."""
-    if genesis.predecessor:  # its queue may not be empty
+    """The plan's queued payments by their index in the plan; empty unless they are all plain.
+
+    ``undisturbed`` has the results of the run without faults, which show whether the ledger permits
+    each payment.
+    """
+    if genesis.predecessor:  # a ledger that continues an earlier one may inherit queued payments
         return {}
-    # An identity that rests on a claim can lapse while a payment is delayed.
+    # Only parties that the genesis verifies count, because an identity that rests on a later
+    # claim can expire while a payment is delayed.
     verified = {party.id for party in genesis.parties if party.verified}
     accounts = {account.id for account in genesis.accounts if account.owner in verified}
     has_travel_rule = genesis.policies.travel_rule_threshold is not None
+    # Lets all payments share one tuple for each (account, asset).
     holdings: dict[Holding, Holding] = {}
     payments: dict[int, PlannedPayment] = {}
     ids: set[str] = set()
@@ -53,10 +60,12 @@ def plain_payments(genesis: Genesis, undisturbed: Requests) -> dict[int, Planned
         id_ = body.id or f"#{position}"
         is_plain = (
             not transaction.reference
+            # No result yet, success, a full queue or a missed deadline.
             and step.code in ("", OK, E_CAP, E_DEADLINE)
             and accounts.issuperset((body.source, body.target))
             and id_ not in ids
-            # In another currency, the rule's threshold moves with the exchange rate.
+            # The travel rule demands details of payments above a threshold. In another currency,
+            # that threshold moves with the exchange rate.
             and (asset == genesis.currency or not has_travel_rule)
         )
         if not is_plain:

@@ -1,13 +1,19 @@
-"""Measures a ``OutageSchedule`` in a short full run, whose clients send only a few NOOPs.
+"""Measures how faults affect the network, in a short simulation whose clients send a few NOOPs.
 
-The starts and ends of the faults cut time into *phases*. When a fault starts, each client sends one
-request, and is unserved until that is executed. In the middle of each phase, a stream of requests
-gives the pace. Phases are shortened unless the whole service stops, because a protocol may need
-longer to recover from a longer stop. Nor are they if a node may move to its standby site, which
-depends on their lengths. Each time at which it may do so begins a further phase.
+The result is an ``OutageSchedule``: when each client is unserved, and the network's speed (*pace*).
+With it, a stress test estimates the cost of an outage without simulating consensus again.
+
+The starts and ends of the faults (*edges*) cut time into *phases*. When a fault starts, each client
+sends one request, and is unserved until that is executed. In the middle of each phase, a *stream*
+of requests gives the pace.
+
+Phases are shortened to save time, with two exceptions. If the whole service stops (a *halt*), a
+protocol may need longer to recover from a longer stop. And a node *moves* to its standby site only
+after a set time; each time at which it may do so begins a further phase.
 
 Where the leader changes with each block, a quorum may return in a round whose leader is still down,
-and wait for that round's doubled time-out. So each leader is tried, and the longest halt is taken.
+and wait for that round's *doubled* time-out. So each leader is tried, and the longest halt is
+taken.
 """
 
 from __future__ import annotations
@@ -44,10 +50,11 @@ from scenarios.plan.newcomers import without_business
 from scenarios.workload.base import Submission
 
 PHASE_ANSWERS: Final = 40
-"""The length of a shortened phase, in times within which a healthy network answers."""
+"""The length of a shortened phase, as a multiple of the time in which a healthy network answers."""
 STREAM: Final = 48
 """The number of requests that measure a pace, and the maximum number of clients that send."""
 REQUESTS_PER_BLOCK: Final = 4
+"""The number of a stream's requests that are sent in one block interval."""
 MIN_SPACING_US: Final = 5_000
 """The shortest time between two requests of a stream."""
 BURST: Final = 400
@@ -63,7 +70,8 @@ class Health(NamedTuple):
 
 
 class CompleteWorld(World):
-    """A world that has its newcomers from the start, since one probe stands for any time of day."""
+    """A simulated world that has from the start the parties which would join later, since one probe
+    stands for any time of day."""
 
 
 class Probe:
@@ -74,10 +82,10 @@ class Probe:
         self._market: Final = market
         self._phase_us: Final = PHASE_ANSWERS * market.measurement.service.late_us
         registered = {party.id for party in market.genesis.parties}
-        self._senders: Final = [id_ for id_ in market.clients.values() if id_ in registered][
-            :STREAM
-        ]
+        senders = [id_ for id_ in market.clients.values() if id_ in registered]
+        self._senders: Final = senders[:STREAM]
         self._measured: Final[dict[tuple[tuple[Fault, ...], int], OutageSchedule]] = {}
+        """The results of earlier runs, by their faults and the time allowed for recovery."""
         self._first_waits_us: Final[dict[Fault, int]] = {}
 
     def health(self) -> Health | None:
@@ -91,6 +99,7 @@ class Probe:
 
     def schedule(self, faults: Sequence[Fault]) -> OutageSchedule:
         """The schedule of a run with these faults, which must all be timed outages."""
+        # Spell out each repetition of a fault as a fault with a fixed start and end.
         single = [
             replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
             for fault in faults
@@ -98,29 +107,33 @@ class Probe:
         ]
         if not single:
             return OutageSchedule()
+        # Probe with shortened phases first, unless a node may move to its standby site.
         longest_us = NEVER_US if self._moves_us(single) else self._phase_us
-        edges_us, brief = _edges_us(single), self._schedule(single, longest_us)
+        edges_us, probed = _edges_us(single), self._schedule(single, longest_us)
         is_stopped = any(
-            all(edge_us - 1 in spans for spans in brief.unserved.values()) for edge_us in edges_us
+            all(edge_us - 1 in spans for spans in probed.unserved.values()) for edge_us in edges_us
         )
         duration_us = self._market.scenario.duration
         # After a single fault without a move, all validators return together.
         may_return_in_part = longest_us == NEVER_US or len(single) > 1
-        is_halted = is_stopped or brief.longest_halt_us(duration_us) > self._phase_us // 2
+        is_halted = is_stopped or probed.longest_halt_us(duration_us) > self._phase_us // 2
+        # With a leader for each round, try every leader's turn, and look for a doubled time-out.
         if is_halted and may_return_in_part and self._market.context.protocol.rounds:
             turns = range(len(self._market.context.committee.leaders))
             schedules = (self._schedule(single, NEVER_US, turn) for turn in turns)
-            worst = max(schedules, key=lambda it: it.longest_halt_us(NEVER_US))
+            worst = max(schedules, key=lambda schedule: schedule.longest_halt_us(NEVER_US))
             if worst.doubled:
                 return self._timed_from_first_step(worst, worst.doubled, edges_us)
+        # The recovery from a stop depends on its length, so probe again at full length.
         if is_stopped:
             return self._schedule(single, NEVER_US)
-        if brief.halts and len(single) == 1:
-            return replace(brief, dead_leader=self._dead_leader(single[0]))
-        return brief
+        if probed.halts and len(single) == 1:
+            return replace(probed, dead_leader=self._dead_leader(single[0]))
+        return probed
 
     def steps_us(self, schedule: OutageSchedule) -> list[int]:
-        """The sorted times of the plan's steps that would start the timers of a schedule's halt."""
+        """The sorted times of the planned transactions that could start the validators' timers in a
+        halt with a doubled time-out: those whose senders are not away."""
         assert schedule.doubled is not None
         market, at_us = self._market, schedule.doubled.from_us - 1
         absent = {market.clients.get(node) for node, away in schedule.away.items() if at_us in away}
@@ -129,7 +142,11 @@ class Probe:
     def _timed_from_first_step(
         self, schedule: OutageSchedule, doubled: Doubled, edges_us: Sequence[int]
     ) -> OutageSchedule:
-        """Timers start only when a request waits. The probe's do at once, unlike the market's."""
+        """Delay the end of a halt to allow for the wait until the market's first transaction.
+
+        Validators start their timers only when a request waits. The probe sends one as soon as the
+        fault starts, but the market's next transaction may come later.
+        """
         halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
         first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
         delay_us = min(first_us - halted_us, doubled.slack_us)
@@ -143,10 +160,12 @@ class Probe:
         return schedule.moved(delayed)
 
     def _doubled(self, outage: Outage | None) -> Doubled | None:
+        """Describe the outage's wait for a doubled time-out; None if it had no such wait."""
         if outage is None or (wait := outage.doubled) is None:
             return None
         conduct, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
-        # The slack is the age of the round in which the quorum returns.
+        # The slack is the age of the round in which the quorum returns: subtract the time-outs of
+        # all earlier rounds from the time since the outage began.
         age_us, rounds = wait.from_us - outage.from_us, 0
         while age_us >= (length_us := conduct.timeout_us(first_us, rounds)):
             age_us -= length_us
@@ -170,9 +189,12 @@ class Probe:
         return sorted(at_us for at_us in times_us if at_us < end_us)
 
     def _dead_leader(self, fault: Fault) -> DeadLeader | None:
-        """Find out whether the first request pays for the change of leader, however late it comes.
-        It does under PBFT, whereas Raft's heartbeats reveal a dead leader at once."""
+        """Describe the change of leader if it begins only with the first request, however late.
+
+        It does so under PBFT. Raft's heartbeats reveal a dead leader at once, which gives None.
+        """
         phase_us = self._phase_us
+        # Start the fault well before any request, and measure how long the first one waits.
         lasting = replace(fault, at=phase_us // 2, until=None)
         if lasting not in self._first_waits_us:
             requests, _ = self._run((lasting,), [phase_us] * len(self._senders), 2 * phase_us)
@@ -189,10 +211,13 @@ class Probe:
         more blocks precede the faults."""
         market = self._market
         empty_us = market.context.conduct.empty_block_us
+        # Bring another leader's turn by ``turn`` blocks: empty ones if the protocol makes them
+        # often enough, and else one request for each.
         if empty_us is not None and empty_us < self._phase_us:
             block_us, requests = max(empty_us, market.parameters.block_interval_us), 0
         else:
             block_us, requests = market.measurement.service.late_us, turn
+        # Map the real edges of the faults to those of the short run.
         real_us = _edges_us(faults)
         lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(real_us))
         probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
@@ -206,6 +231,7 @@ class Probe:
             self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, before_us)
 
         def real(at_us: int) -> int:
+            """Map a time of the short run back to the scenario's time."""
             phase = max(0, bisect_right(probed_us, at_us) - 1)
             return min(NEVER_US, at_us - probed_us[phase] + real_us[phase])
 
@@ -214,10 +240,15 @@ class Probe:
     def _measure(
         self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
     ) -> OutageSchedule:
+        """Run the faults, and read the schedule from the results of the probing requests.
+
+        ``before_us`` are the times of the requests that make blocks before the faults.
+        """
         edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
         paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
+        # Every client sends just after each fault starts, and each long phase gets a stream.
         times_us = [at_us for at_us in starts_us for _ in self._senders]
         times_us += (at_us for edge_us in paced_us for at_us in self._stream_us(edge_us))
         requests, conditions = self._run(faults, sorted(before_us + times_us), duration_us)
@@ -271,7 +302,9 @@ class Probe:
                 replies_us[row.client] = row.final_us - executed_us
         if not replies_us:
             return None
+        # The time from the stream's first block to its last or, if it had one block, until that.
         span_us = max(agreements_us) - min(agreements_us) or max(agreements_us) - stream_us[0]
+        # A client that got no reply in the stream is given the median delay.
         usual_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
         return Pace(
             at_us=edge_us,
@@ -285,10 +318,12 @@ class Probe:
     ) -> tuple[Requests, list[Conditions]]:
         """Run the network while the clients take turns to send a request at each of the times."""
         market, recorder, conditions = self._market, Recorder(), []
-        # The verbs that stay are not sent; they describe the newcomers.
+        # The scenario keeps the steps that describe parties which join later, but the plan below
+        # replaces them, so they are not sent.
         scenario = replace(without_business(market.scenario), faults=faults, duration=duration_us)
         sent = list(zip(times_us, cycle(self._senders), strict=False))
-        never = [(duration_us + 1, party) for party in market.clients.values()]  # creates clients
+        # A request after the end is never sent, but makes the simulation create its client.
+        never = [(duration_us + 1, party) for party in market.clients.values()]
         plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
         run = Simulation(
             scenario,

@@ -1,4 +1,10 @@
-"""Sums up the payments that are on time with and without an outage, which so need no rows."""
+"""Sums up the *punctual* payments: those that are on time both with and without an outage.
+
+``fast_estimates`` keeps these sums instead of a table row for each such payment. A punctual payment
+can still be *delayed*, if it settles more than a tolerance after its planned time. It is *held up*
+if it settles more than that tolerance later than in the *undisturbed* run, the one without faults.
+A payment's ``source`` is (account, asset), and its ``step`` is its index in the plan.
+"""
 
 from __future__ import annotations
 
@@ -27,14 +33,17 @@ class _Sums(msgspec.Struct):
 
 
 class Punctual:
-    """The part that punctual payments have in a run's figures."""
+    """The contribution of the punctual payments to a run's money figures."""
 
     def __init__(self, tolerance_us: int = 0) -> None:
         self._tolerance_us: Final = tolerance_us
         self._sums: Final = defaultdict[tuple[str, bool], _Sums](_Sums)
+        """The sums for each (currency, whether urgent)."""
         self._delayed: Final[dict[int, tuple[str, int, int, bool]]] = {}
-        """By position: (currency, value, delay, whether it settles no sooner without faults)."""
+        """For each delayed payment's step: (currency, value, delay, whether it is delayed anyway,
+        that is, without faults too)."""
         self.waits: Final[list[Wait]] = []
+        """The wait of each payment that the outage held up."""
 
     def copy(self) -> Punctual:
         """A copy of the sums of a run without faults."""
@@ -52,7 +61,7 @@ class Punctual:
         self.move(payment, undisturbed_us, undisturbed_us)
 
     def move(self, payment: PlannedPayment, undisturbed_us: int, settled_us: int) -> None:
-        """Give a payment that was added its time of settlement with the faults."""
+        """Change the time of an added payment from ``undisturbed_us`` to ``settled_us``."""
         asset = payment.source[1]
         shift_us = settled_us - undisturbed_us
         self._sums[asset, payment.is_urgent].waited += payment.amount * shift_us
@@ -75,15 +84,18 @@ class Punctual:
         self._delayed.pop(payment.step, None)
 
     def added_to(self, totals: Iterable[Line]) -> list[Line]:
-        """The totals of a table that lacks these payments, with them."""
+        """Add these payments to ``totals``, which has a line for each asset and lacks them."""
         lines = {line.asset: line for line in totals}
         for (asset, _), sums in self._sums.items():
-            if own := Sum(sums.count, sums.value):
+            if punctual := Sum(sums.count, sums.value):
                 line = lines.get(asset) or Line(asset=asset)
-                lines[asset] = replace(line, due=line.due + own, on_time=line.on_time + own)
+                lines[asset] = replace(
+                    line, due=line.due + punctual, on_time=line.on_time + punctual
+                )
         return [self._with_delays(line) for line in lines.values()]
 
     def _with_delays(self, line: Line) -> Line:
+        """Add the delayed payments in the line's asset to its sums and its longest delay."""
         delayed = []
         anyway = []
         longest_us = line.longest_delay_us

@@ -1,10 +1,12 @@
-"""Finds the runs in which business races with an authority's order. Screening can't judge them.
+"""Finds the runs in which business races with an authority's order, such as a freeze.
 
-After an outage, the clients' retries and the leader's pool decide whether a delayed order or the
-business that it stops comes first. The market alone has neither. Once the backlog has cleared, the
-steps are in their planned order again, so an order that falls later is no obstacle to screening.
+*Screening* estimates an outage's cost by running the market without a network, and can't judge such
+a race. After an outage, the clients' retries and the leader's pool decide whether a delayed order
+or the business that it stops comes first, and screening has neither. Once the backlog has cleared,
+the *steps* (planned transactions) are in sequence again, so a later order is no obstacle.
 
-In this module, *order* includes the lifting of one, and a vault's report of its stock.
+In this module, *order* includes the lifting of one, and a vault's report of its stock. A step has a
+*place* if it is sent only after the earlier steps that it depends on; other steps are unordered.
 """
 
 from __future__ import annotations
@@ -40,17 +42,17 @@ class Races:
         )
         """The times at which a healthy network may put a step on either side of an order."""
         self.without_outage: Final = bool(self._orders) and any(map(self._races, table.rows))
-        """Whether business races with an order even without faults, so no row can be screened."""
+        """Whether business races with an order even without faults, so no run can be screened."""
 
     def _races(self, row: Movement) -> bool:
-        """Whether a row of the run without faults is near an order, and depends on one."""
+        """Whether a settlement of the run without faults is near an order, and depends on one."""
         # A trade that was never agreed has no planned time, only that of its refusal.
         at_us = row.ended_us if row.plan.at_us is None else row.plan.at_us
         if at_us is None or at_us not in self._near_orders:
             return False
         for order, body in self._orders:
             if isinstance(body, tx.VaultReport):
-                # Without faults, a report keeps its place unless it or the other step has none.
+                # Without faults, a report stays in sequence with a step if both have a place.
                 steps = (step for step in (order.step, row.plan.step) if step is not None)
                 if row.series == body.series and not all(self._setup.places[n] for n in steps):
                     return True
@@ -66,13 +68,14 @@ class Races:
         # A dead validator can delay a step even while all clients are served.
         returns_us = (until_us for spans in schedule.away.values() for _, until_us in spans)
         served_us = max((start_us, schedule.end_us, *returns_us))
+        # Follow the backlog: it lasts while steps become due before all earlier ones have ended.
         cleared_us = served_us
         for step in market.requests().planned:
             if step.due_us > cleared_us:
                 break
             cleared_us = max(cleared_us, _end_us(step))
-        # Screening needs a network of half the speed to keep up, so the same factor is allowed for
-        # the backlog. A real client may also have to wait for its next retransmission.
+        # Screening accepts only loads that a network of half the speed could carry, so the backlog
+        # may last twice as long. A real client may also have to wait for its next retransmission.
         margin_us = cleared_us - served_us + self._setup.context.client_retry_us
         if schedule.doubled:  # a real halt may end one round later, which doubles its length
             margin_us += served_us - start_us
@@ -80,15 +83,17 @@ class Races:
 
 
 def _orders(setup: Simulation, requests: Requests) -> Iterator[tuple[RequestRow, tx.Body]]:
-    """Yield the orders that some step doesn't wait for, each with its body."""
+    """Yield the orders that some step doesn't wait for, each with its transaction's body."""
     has_unordered_steps = not all(setup.places)
     lifting_types = set()
     for step, place in zip(requests.planned, setup.places, strict=True):
+        # An investor's move to another custodian doesn't count as an order.
         if not step.plan or step.plan.is_move or not (body := body_of(step.plan)):
             continue
         restraint = tx.restraint_of(body)
         # A report without an amount only confirms what the ledger knows.
         is_count = isinstance(body, tx.VaultReport) and body.amount is not None
+        # An order with ``order_groups`` is unannounced, so the other business doesn't wait for it.
         if restraint and (has_unordered_steps or (place and place.order_groups)):
             # Limits on holders have no lifting of their own: a later order eases them.
             lifting_types.add(restraint.lifted_by or step.type)
@@ -98,7 +103,7 @@ def _orders(setup: Simulation, requests: Requests) -> Iterator[tuple[RequestRow,
 
 
 def _end_us(step: RequestRow) -> int:
-    """When a step got its result, or was given up or found needless."""
+    """When a step got its result, or was given up or skipped; ``NEVER_US`` if it is still open."""
     if step.open:
         return NEVER_US
     return step.final_us or step.refused_us or step.due_us

@@ -1,6 +1,9 @@
-"""Refuses to screen what a schedule of outages can't express.
+"""Decides which scenarios can't be screened, and says why.
 
-``stress`` runs these cases in full, and ``run --screen`` refuses them:
+*Screening* estimates an outage's cost by running the *market* (the planned transactions and the
+ledger) without consensus. The network is reduced to its speed and a schedule of the periods without
+service. A *row* is one run of a stress test. For the following cases, that model is too simple, so
+``stress`` simulates them in full, and ``run --screen`` refuses them:
 
 - Faults other than ``crash``, ``pause``, ``isolate`` and a symmetric ``partition``, and a lost
   disk: their effect is more than a period without service.
@@ -47,7 +50,7 @@ MAX_BACKLOG_US: Final = 60_000_000
 
 
 class NotScreenable(Refused):
-    """The market alone can't stand for these runs; ``obstacle`` is a clause that says why."""
+    """Screening can't estimate these runs; ``obstacle`` is a clause that says why."""
 
     def __init__(self, obstacle: str) -> None:
         super().__init__(obstacle)
@@ -61,11 +64,12 @@ class NotScreenable(Refused):
 
 
 class NeedsFullRuns(NotScreenable):
-    """Only running the market shows the obstacle. Even with ``--screen``, such rows run in full."""
+    """An obstacle that shows only when the market runs. With it, ``--screen`` falls back to full
+    runs instead of refusing."""
 
 
 def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> None:
-    """Raise ``Refused`` unless the market alone can rank these scenarios by ``figure``."""
+    """Raise ``Refused`` unless screening can rank these scenarios by the measure ``figure``."""
     if figure is None:
         raise Refused(
             "--screen needs a stress test: vary a fault over a range, as in "
@@ -82,9 +86,10 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
 
 
 def light_pace(setup: Simulation, health: Health | None) -> Pace:
-    """The pace of the network under the plan's load. Raises ``Refused`` unless that is light."""
+    """The network's measured speed. Raises ``NotScreenable`` unless the plan's load is light."""
     if health is None:
         raise NotScreenable("this network leaves requests unanswered even without faults")
+    # Serve the planned transactions one by one at half the measured speed, and watch the backlog.
     done_us = 0
     for step in setup.plan:
         done_us = max(done_us, step.at_us) + 2 * health.request_us
@@ -121,7 +126,7 @@ def obstacle_in(scenario: Scenario) -> str:
 def _fault_obstacle(fault: Fault) -> str:
     if not isinstance(fault, Crash | Pause | Isolate | Partition):
         return "is not a crash, pause, isolation or partition"
-    if fault.makes_hostile():
+    if fault.makes_hostile():  # a validator that forgets its votes counts as Byzantine
         return "loses a disk"
     if isinstance(fault, Partition) and fault.asymmetric:
         return "cuts links in only one direction"

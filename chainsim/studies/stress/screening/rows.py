@@ -1,4 +1,12 @@
-"""Screens the runs of one market, which differ only in their faults."""
+"""Screens the runs of one market: estimates the cost of each outage without simulating consensus.
+
+A *market* is a scenario's business without its faults, and the runs differ only in their faults.
+Each run gives a *row* (``RunRow``) of the stress test. One market runs through the day without
+faults. At the start of each outage, the process forks, and the child follows that outage.
+
+An estimate is unreliable if the outage could *meet an order*: coincide with an authority's order,
+such as a freeze. Such a run is also called *racing*.
+"""
 
 from __future__ import annotations
 
@@ -38,27 +46,33 @@ from scenarios.schema import Scenario
 Tasks = Mapping[int, tuple[Scenario, Point]]
 """The scenario and the settings of each run, by its number."""
 Keep = Callable[[int, RunRow], None]
+"""Receives the number and the row of a finished run."""
 
 MAX_KEPT: Final = 3
-"""The number of markets that stay in memory between their search and their rows."""
+"""The number of markets that stay in memory between the search for their worst starts and the
+screening of their rows."""
 MAX_REPLAYED: Final = 150
-"""Up to this many steps and accounts, running a market again costs less than forking it. The limit
-is extrapolated from ``sovereign-week``, whose 71 steps take half as long as a fork."""
+"""Up to this many steps and accounts, running a market again costs less than forking the process.
+The limit is extrapolated from the scenario ``sovereign-week``, whose 71 steps take half as long as
+a fork."""
 ROWS_PER_FORK: Final = 16
-"""The number of rows of such a market that share a fork. An interruption loses them together."""
+"""The number of rows of such a small market that share a fork. An interruption loses them all."""
 
 
 class Route(NamedTuple):
-    """A market that can ``advance`` to a time without faults, and ``estimate`` an outage there."""
+    """A running market, on the fast or the ordinary path, with the functions that drive it."""
 
     name: ScreeningPath
     advance: Callable[[int], None]
+    """Runs the market without faults up to a time."""
     estimate: Callable[[OutageSchedule], Money]
+    """Follows an outage from there, and returns its cost. This uses the market up."""
     market: Market
 
 
 class Screening:
-    """The network and the undisturbed day of one market and seed. Call ``close`` to free them."""
+    """Screens the outages of one market and seed. It keeps the measurements of the network and the
+    run without faults, which all outages share. Call ``close`` to free them."""
 
     def __init__(self, scenario: Scenario) -> None:
         with gc_disabled():
@@ -71,7 +85,8 @@ class Screening:
                 self._pace = light_pace(self.setup, self.probe.health())
             except NotScreenable as refusal:
                 self._refusal = refusal
-                # The search only needs the order of the business, which any fast network gives.
+                # The search for the worst starts still runs this market. It needs only the order
+                # of the business, which any fast network gives.
                 links_us = dict.fromkeys(self.setup.clients, 1)
                 self._pace = Pace(at_us=0, interval_us=1, agreement_us=1, links_us=links_us)
 
@@ -123,7 +138,7 @@ class Screening:
             for first in range(0, len(ordered), size):
                 batch = {index: tasks[index] for index in ordered[first : first + size]}
                 route.advance(_start_us(tasks[ordered[first]][0]))
-                # The probe keeps what it learns about the network, so this process must ask it.
+                # The probe caches its measurements of the network, which a child would lose.
                 schedules = {index: self.probe.schedule(tasks[index][0].faults) for index in batch}
                 forks.start(partial(self._rows, route, batch, schedules), keep_all)
                 if not system.can_fork():  # the outage has used up the market itself
@@ -165,7 +180,8 @@ def _start_us(scenario: Scenario) -> int:
 
 
 class Screenings:
-    """The latest markets of a test, so that a market's search and rows share their set-up."""
+    """A cache of the latest ``Screening`` objects, so that a market's search for its worst starts
+    and its rows share their set-up."""
 
     def __init__(self) -> None:
         self._kept: Final[dict[tuple[Point, int], Screening]] = {}
@@ -185,7 +201,7 @@ class Screenings:
 
 
 def screened(tasks: Tasks) -> dict[int, RunRow]:
-    """The rows of these runs, for a worker of a cluster. One that could meet an order has none."""
+    """Screen runs on a worker of a cluster. A run that could meet an order gets no row."""
     rows: dict[int, RunRow] = {}
     first, _ = next(iter(tasks.values()))
     with closing(Screening(first)) as screening, Forks[RunRow](1, checkpoint) as forks:
@@ -194,8 +210,11 @@ def screened(tasks: Tasks) -> dict[int, RunRow]:
 
 
 def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
-    """Yield any number of markets at time 0. They take the fast path if the payments are plain,
-    and if it reproduces the undisturbed run."""
+    """Yield an endless supply of new markets at time 0.
+
+    They take the fast path, which skips transactions and blocks, if all payments are simple enough
+    (``plain_payments``) and if that path reproduces the run without faults.
+    """
     name: ScreeningPath = "ordinary"
     if payments := plain_payments(setup.genesis, baseline.requests):
         estimates = FastEstimates(baseline, payments)

@@ -1,4 +1,9 @@
-"""All that the market alone knows of the network: who can be served when, and how fast."""
+"""The model of the network that screening uses: which client can be served when, and how fast.
+
+*Screening* estimates an outage's cost without simulating consensus. ``probe`` measures these values
+in a short simulation, and ``market`` follows them in place of a network. ``Spans`` is a set of
+periods (from, until), and a *halt* is a period in which the network serves no client.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +35,7 @@ class DeadLeader(msgspec.Struct, frozen=True):
     from_us: int
     until_us: int
     failover_us: int
+    """The time from the first waiting request until a new leader serves it."""
 
 
 class Doubled(msgspec.Struct, frozen=True):
@@ -38,13 +44,15 @@ class Doubled(msgspec.Struct, frozen=True):
     from_us: int
     until_us: int
     slack_us: int
-    """The timers could have started later by this, and the quorum would meet in the same round."""
+    """How much later the timers could have started, with the quorum still meeting in the same
+    round."""
 
 
 class OutageSchedule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of a scenario's faults on the service."""
 
     changes: Sequence[Conditions | Pace] = ()
+    """The changes of the network's state and speed, each with its time."""
     unserved: Mapping[NodeId, Spans] = {}
     """The times at which no request of a client can be executed."""
     away: Mapping[NodeId, Spans] = {}
@@ -53,7 +61,8 @@ class OutageSchedule(msgspec.Struct, frozen=True, kw_only=True):
     """The times at which the network serves no one."""
     dead_leader: DeadLeader | None = None
     doubled: Doubled | None = None
-    """If set, this is the worst case: who leads next decides whether a run's halt is as long."""
+    """If set, the schedule is a worst case: a real run's halt may be shorter, depending on which
+    validator leads next."""
 
     def longest_halt_us(self, duration_us: int) -> int:
         """The length of the longest halt within a run of this duration."""

@@ -1,16 +1,24 @@
 """Finds the start from which each target's outage does most harm, by trying many.
 
+A *target* is what a stress test takes down, such as a bank or a city. A start can be tried in three
+ways: a *sketch* runs only the ledger's payment queue, in milliseconds; *screening* runs the whole
+ledger without consensus; and a full run simulates everything.
+
     plan ──> own starts ──> sketch ──> screening of the best ──> added outages
 
-An outage is at its worst just before one of the target's own instructions: an earlier start misses
-the same first instruction, but ends sooner. ``own_starts`` lists those starts, and those that end
-just before a deadline. ``sketch`` tries one in milliseconds, on the ledger's queue alone. ``worst``
-lets screening decide among the best or, if the market has business that a sketch only replays,
-among all that its budget allows. No amount of a sketch is ever shown. Neither can see what escapes
-a delayed order, so the start just before it always becomes a row.
+An outage is at its worst just before one of the target's own transactions: an earlier start misses
+the same first transaction, but ends sooner.
 
-A target is *beyond the budget* unless screening, or a sketch of all the business, has tried each of
-its starts, and those that screening can't judge have become rows. The search can miss a target's
-worst start. ``make acceptance AREA=worst-starts`` measures by how much: it screens a one-hour
-outage at every minute of 20 small markets.
+- ``own_starts`` lists those starts, and those from which an outage ends just before a deadline.
+- ``sketch`` and ``queue_run`` compare them roughly. No amount of a sketch is ever shown.
+- ``worst`` picks the starts to screen: the best by their sketches or, if a sketch can't model the
+  market's business, all that a budget allows.
+- ``added`` screens them, and adds the worst to the test.
+
+Neither a sketch nor screening sees what slips past a delayed order of an authority, such as a
+freeze. So the start just before such an order is always added.
+
+A target is *beyond the budget* if one of its starts was neither added nor reliably tried. The
+search can miss a target's worst start. ``make acceptance AREA=worst-starts`` measures by how much:
+it screens a one-hour outage at every minute of 20 small markets.
 """

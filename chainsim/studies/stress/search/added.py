@@ -1,4 +1,15 @@
-"""Turns the search of each market into the outages that a stress test adds to its grid."""
+"""Adds each target's worst starts to the outages of a stress test.
+
+A stress test takes down each *target* (a bank, a city, ...) from the same regular starts, its
+*grid*. The worst start usually lies between those, so it is searched for in two stages:
+
+- ``worst.finalists`` narrows the starts down with *sketches*, rough runs of the payment queue.
+- This module *screens* the finalists (runs the ledger without consensus), and keeps the worst.
+
+A ``Pick`` is a (target, start). A *remedy* is one of the settings that the test compares, and each
+is searched separately. A start is *racing* if its outage could coincide with an authority's order,
+such as a freeze, which makes the screened estimate unreliable.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +35,7 @@ from scenarios.tables.metrics import MONEY_FIGURES
 
 
 class OutageSearch:
-    """Finds the worst starts of one test."""
+    """Finds the worst starts of one stress test, and records them in its journal for resuming."""
 
     def __init__(
         self,
@@ -35,117 +46,152 @@ class OutageSearch:
         jobs: int,
         report: Callable[[int], None],
     ) -> None:
-        """``report`` is called regularly, with the number of targets that are newly searched."""
+        """``report`` is called regularly with the number of targets finished since the last call.
+        That number is 0 if the call only shows that the search is alive."""
         self._grid: Final = grid
         self._variants: Final = variants
         self._screenings: Final = screenings
         self._journal: Final = journal
         self._jobs: Final = jobs
         self._report: Final = report
+        # Sketches and screening measure only money, so another ranking is searched by held-up
+        # value.
         self._figure: Final = variants.figure if variants.figure in MONEY_FIGURES else HELD_UP
         self.sketched = 0
-        """The number of starts that were tried under the first setting."""
+        """The number of starts that were tried under the first remedy."""
         self.beyond_budget: Final = set[tuple[Point, Target]]()
-        """The targets that have starts which the search could not afford, each with its remedy."""
+        """Each (remedy, target) with starts that the search could not afford to try."""
 
-    def added(self, outages: Sequence[PlannedOutage], seed: int) -> list[PlannedOutage]:
-        """The worst outages of the targets among these ``outages``, which are all of one day. Each
-        setting gets the worst starts of all settings, so that a verdict covers them."""
-        settings: dict[Point, dict[Target, PlannedOutage]] = {}
+    def outages_to_add(self, outages: Sequence[PlannedOutage], seed: int) -> list[PlannedOutage]:
+        """Search the targets of the grid's ``outages`` of one day; return the new, worst outages.
+
+        Each remedy gets the worst starts of all remedies, so that they are compared on equal terms.
+        """
+        # One outage of each target serves as a template, of which only the start is changed.
+        by_remedy: dict[Point, dict[Target, PlannedOutage]] = {}
         for outage in outages:
-            settings.setdefault(outage.remedy, {}).setdefault(outage.target, outage)
-        picks: dict[Pick, None] = {}
-        for remedy, examples in settings.items():
-            searched = self._searched(examples, seed)
-            picks.update(dict.fromkeys(searched.picks))
-            self.beyond_budget.update((remedy, target) for target in searched.beyond_budget)
+            by_remedy.setdefault(outage.remedy, {}).setdefault(outage.target, outage)
+
+        picks: dict[Pick, None] = {}  # an ordered set
+        for remedy, templates in by_remedy.items():
+            result = self._recall_or_search(templates, seed)
+            picks.update(dict.fromkeys(result.picks))
+            self.beyond_budget.update((remedy, target) for target in result.beyond_budget)
             if remedy == outages[0].remedy:
-                self.sketched += searched.sketched
+                self.sketched += result.sketched
+
         added = []
-        for examples in settings.values():
+        for templates in by_remedy.values():
             for target, start_us in picks:
-                if target in examples and (moved := self._grid.moved(examples[target], start_us)):
+                # A remedy may lack the target, or its run may end too soon for the start.
+                if target in templates and (moved := self._grid.moved(templates[target], start_us)):
                     added.append(moved)
         known = set(outages)
         distinct = dict.fromkeys(outage for outage in added if outage not in known)
         return [replace(outage, is_added=True) for outage in distinct]
 
-    def _searched(self, examples: Mapping[Target, PlannedOutage], seed: int) -> Searched:
-        first = next(iter(examples.values()))
-        key = first.settings, seed, tuple(examples)
-        if self._journal and (searched := self._journal.searched(*key)):
-            self._report(len(examples))
-            return searched
-        scenarios = self._variants.scenarios
-        faults = {target: scenarios[each.point()].faults[0] for target, each in examples.items()}
+    def _recall_or_search(self, templates: Mapping[Target, PlannedOutage], seed: int) -> Searched:
+        """The worst starts under one remedy: from the journal, or else from a new search."""
+        settings = next(iter(templates.values())).settings
+        key = settings, seed, tuple(templates)
+        if self._journal and (result := self._journal.searched(*key)):
+            self._report(len(templates))
+            return result
+        result = self._search(templates, seed)
+        if self._journal:
+            self._journal.add_search(result)
+        return result
+
+    def _search(self, templates: Mapping[Target, PlannedOutage], seed: int) -> Searched:
+        """Sketch the starts of all targets under one remedy, and screen the finalists."""
+        first, scenarios = next(iter(templates.values())), self._variants.scenarios
+        # Each scenario of a stress test has exactly one fault, the outage.
+        faults = {
+            target: scenarios[outage.point()].faults[0] for target, outage in templates.items()
+        }
         scenario = replace(scenarios[first.point()], seed=seed)
         screening = self._screenings.of(scenario, first.settings)
         with gc_disabled():
-            found = finalists(
+            shortlist = finalists(
                 screening,
                 faults,
-                self._figure or HELD_UP,
+                self._figure,
                 latest_start_us(scenario.duration, self._grid.length_us),
                 self._jobs,
-                lambda: self._report(0),
-                lambda: self._report(1),
+                report=lambda: self._report(0),
+                on_target=lambda: self._report(1),
             )
-        picks = dict.fromkeys(found.chosen)
-        beyond_budget = dict.fromkeys(found.beyond_budget)
-        if found.to_screen:
-            winners, racing = self._screen(screening, faults, found)
-            picks.update(dict.fromkeys(winners))
+        picks = dict.fromkeys(shortlist.chosen)
+        beyond_budget = dict.fromkeys(shortlist.beyond_budget)
+        if shortlist.to_screen:
+            reliable, racing = self._screen_finalists(screening, faults, shortlist)
+            # The racing starts are too many to run in full. They compete only with each other, so
+            # that an estimate which is too high displaces no reliable one.
+            for rows in filter(None, (reliable, racing)):
+                picks.update(dict.fromkeys(self._winning_picks(rows, shortlist)))
             # An unreliable estimate doesn't rule a start out, so it still counts as untried.
-            beyond_budget.update(dict.fromkeys(pick[0] for pick in racing if pick not in picks))
-        searched = Searched(*key, tuple(picks), found.tried, tuple(beyond_budget))
-        if self._journal:
-            self._journal.add_search(searched)
-        return searched
+            for number in sorted(racing):
+                target, start_us = shortlist.to_screen[number]
+                if (target, start_us) not in picks:
+                    beyond_budget[target] = None
+        return Searched(
+            first.settings,
+            seed,
+            tuple(templates),
+            tuple(picks),
+            shortlist.tried,
+            tuple(beyond_budget),
+        )
 
-    def _screen(
-        self, screening: Screening, faults: Mapping[Target, Fault], found: Finalists
-    ) -> tuple[list[Pick], list[Pick]]:
-        """Screen the finalists. Return the winners, and all that could meet an order. The winners
-        are the worst and the largest failure of each target, and those that would be quoted."""
-        market, picks = screening.setup.scenario, found.to_screen
+    def _screen_finalists(
+        self, screening: Screening, faults: Mapping[Target, Fault], shortlist: Finalists
+    ) -> tuple[dict[int, RunRow], dict[int, RunRow]]:
+        """Screen ``shortlist.to_screen``; return the reliable and the racing results, by index."""
         tasks = {}
-        outages = {}
-        for number, (target, start_us) in enumerate(picks):
-            point: Point = (str(number),)  # these rows are never shown, so they need no overrides
-            tasks[number] = replace(market, faults=(replace(faults[target], at=start_us),)), point
-            outages[point] = PlannedOutage(target=target)
+        for number, (target, start_us) in enumerate(shortlist.to_screen):
+            fault = replace(faults[target], at=start_us)
+            tasks[number] = replace(screening.setup.scenario, faults=(fault,)), _label(number)
         reliable: dict[int, RunRow] = {}
         racing: dict[int, RunRow] = {}
 
-        def searched() -> int:
-            # The targets are screened together, so their progress is that of the rows.
-            return found.unsketched * (len(reliable) + len(racing)) // len(tasks)
+        def targets_done() -> int:
+            # Targets without sketches are not yet reported as finished. They are screened together,
+            # so they count in proportion to the finished runs.
+            return shortlist.unsketched * (len(reliable) + len(racing)) // len(tasks)
 
         def keep(rows: dict[int, RunRow], number: int, row: RunRow) -> None:
-            before = searched()
+            before = targets_done()
             rows[number] = row
-            self._report(searched() - before)
+            self._report(targets_done() - before)
 
         with Forks[RunRow](self._jobs, lambda: self._report(0)) as forks:
             screening.screen(tasks, forks, partial(keep, reliable), partial(keep, racing))
-        pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
-        winners: list[Pick] = []
-        # The starts that could meet an order are too many to run in full. They compete only with
-        # each other, so that an estimate which is too high displaces no reliable one.
-        for rows in filter(None, (reliable, racing)):
-            ordered = [rows[number] for number in sorted(rows)]
-            ranking = Ranking(self._figure or HELD_UP, ordered, outages=outages)
-            winners += (pick_of[row.point] for row in _worst_rows(ranking, found.rivals))
-        return winners, [picks[number] for number in sorted(racing)]
+        return reliable, racing
+
+    def _winning_picks(self, rows: Mapping[int, RunRow], shortlist: Finalists) -> list[Pick]:
+        """Rank screened finalists, given by their index, and return those that the test needs."""
+        pick_of = {_label(number): pick for number, pick in enumerate(shortlist.to_screen)}
+        outages = {label: PlannedOutage(target=target) for label, (target, _) in pick_of.items()}
+        ranking = Ranking(self._figure, [rows[number] for number in sorted(rows)], outages=outages)
+        return [pick_of[row.point] for row in _winning_rows(ranking, shortlist.rivals)]
 
 
-def _worst_rows(ranking: Ranking, rivals: Mapping[Target, int]) -> Iterator[RunRow]:
-    """Yield the rows that win a search. A target keeps its worst row, or that many ``rivals``."""
-    for asset in ranking.assets[:MAX_ASSETS]:
+def _label(number: int) -> Point:
+    """Identify a finalist's run. It is never shown, so a number stands in for its overrides."""
+    return (str(number),)
+
+
+def _winning_rows(ranking: Ranking, counts: Mapping[Target, int]) -> Iterator[RunRow]:
+    """Yield each target's worst run and largest failure, and the runs that the findings would
+    quote.
+
+    A target in ``counts`` keeps that many worst runs, since its estimates are only upper bounds.
+    """
+    for asset in ranking.assets[:MAX_ASSETS]:  # the findings cover no more assets
         winners: list[RunRow | None] = []
-        for own in by_target(ranking, ranking.orders[asset]):
-            count = rivals.get(ranking.outage(own[0]).target, 1)
-            winners += (row for row in own[:count] if ranking.value(row, asset))
-            winners.append(quoted(ranking, own, asset).failure)
+        for worst_first in by_target(ranking, ranking.orders[asset]):
+            count = counts.get(ranking.outage(worst_first[0]).target, 1)
+            winners += (row for row in worst_first[:count] if ranking.value(row, asset))
+            winners.append(quoted(ranking, worst_first, asset).failure)
         winners += quoted(ranking, ranking.rows, asset)
         yield from filter(None, winners)

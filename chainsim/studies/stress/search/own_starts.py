@@ -1,4 +1,10 @@
-"""Lists the starts at which a target's outage may be at its worst, and chooses among too many."""
+"""Lists the starts at which a target's outage may be at its worst, and chooses among too many.
+
+A *target* is what a stress test takes down, such as a bank. Its *own starts* lie just before its
+own *instructions* (planned transactions), since an earlier start misses the same first instruction
+but ends sooner. Further starts let the outage end just before a deadline. ``worst`` tries the
+starts that this module chooses. A *close* is the end of a business day.
+"""
 
 from __future__ import annotations
 
@@ -18,18 +24,19 @@ from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import Submission
 
-BESIDE: Final = 4
-ROUNDS_BESIDE: Final = 3
-"""In each of these rounds, the ``BESIDE`` largest untried instructions next to the worst start are
-tried. A knock-on effect often needs one payment that crosses no share of the value."""
+NEIGHBOURS: Final = 4
+"""The number of untried starts next to the worst one that each round of refinement tries. A
+knock-on effect often needs one payment that ``spread`` skipped as too small."""
+REFINING_ROUNDS: Final = 3
 KEY_SHARE: Final = 10
-"""Deadlines and each close get one start for every so many that the value as a whole gets."""
+"""For every this many starts that are chosen by value, one more is chosen among those that miss a
+deadline, and one more among those that cover each close."""
 BEFORE_DEADLINE_US: Final = 10_000_000
 """The time by which an outage ends before a deadline, so that its backlog still meets it."""
 
 
 class Instruction(NamedTuple):
-    """A planned step, with the money that it moves; ``unit`` is empty if it states none."""
+    """A planned transaction and its ``value``, in ``unit``; that is empty if it states no money."""
 
     party: str
     at_us: int
@@ -40,18 +47,21 @@ class Instruction(NamedTuple):
 
 
 class Start(NamedTuple):
-    """A start, and the target's instructions that are the first to be missed from it."""
+    """A start of an outage, with a summary of the target's first instructions that it would
+    miss."""
 
     at_us: int
     weight: float
-    """Their share in the target's value; the shares in several assets add up."""
+    """The instructions' share of the target's total value; the shares in several assets add up."""
     misses_deadline: bool
+    """Whether the deadline of one of the instructions falls before the outage's end."""
     is_payment: bool
-    """False if any of them is a bid, a trade or another step that is more than a payment."""
+    """False if any of the instructions is a bid, a trade or otherwise more than a payment."""
 
 
 def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[Instruction]:
-    """The steps of a plan. Each step of a trade has the trade's price and deadline."""
+    """Summarise each planned transaction. Each step of a trade (delivery versus payment, ``Dvp``)
+    gets the price and the deadline of the trade's proposal."""
     trades: dict[str, tx.DvpPropose] = {}
     instructions = []
     for step in plan:
@@ -128,13 +138,19 @@ def own_starts(
                 by_start[start_us].append(instruction)
                 totals[instruction.unit] += instruction.value
     starts = []
-    for start_us, first in sorted(by_start.items()):
-        deadlines_us = [each.deadline_us for each in first if each.deadline_us is not None]
+    for start_us, missed in sorted(by_start.items()):
+        deadlines_us = [
+            instruction.deadline_us for instruction in missed if instruction.deadline_us is not None
+        ]
         start = Start(
             at_us=start_us,
-            weight=sum(each.value / totals[each.unit] for each in first if each.value),
+            weight=sum(
+                instruction.value / totals[instruction.unit]
+                for instruction in missed
+                if instruction.value
+            ),
             misses_deadline=any(at_us < start_us + length_us for at_us in deadlines_us),
-            is_payment=all(each.is_payment for each in first),
+            is_payment=all(instruction.is_payment for instruction in missed),
         )
         starts.append(start)
     return starts
@@ -164,14 +180,17 @@ def deadline_starts(
             totals[instruction.unit] += instruction.value
     starts = []
     for start_us, due in sorted(by_start.items()):
-        weight = sum(each.value / totals[each.unit] for each in due)
+        weight = sum(payment.value / totals[payment.unit] for payment in due)
         starts.append(Start(start_us, weight, misses_deadline=False, is_payment=True))
     return starts
 
 
 def spread(starts: Sequence[Start], count: int) -> list[int]:
-    """All starts if there are at most ``count``. Otherwise those whose instructions cross each
-    such share of the value or, if they state no value, of their number."""
+    """Choose at most about ``count`` starts, spread evenly over the value of their instructions.
+
+    The total weight is cut into ``count`` equal shares, and a start is chosen if the running sum
+    enters a new share with it. If no instruction states a value, all starts weigh the same.
+    """
     if len(starts) <= count:
         return [start.at_us for start in starts]
     has_value = any(start.weight for start in starts)
@@ -197,12 +216,12 @@ def first_choice(
     for close_us in closes_us:
         if covering := [start for start in starts if 0 < close_us - start.at_us <= length_us]:
             yield from spread(covering, key_count)
-            yield covering[-1].at_us  # the latest finish
+            yield covering[-1].at_us  # this outage ends longest after the close
 
 
 def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]:
-    """The untried starts with the largest instructions between the neighbours of the worst one.
-    ``harms`` has the harm from each tried start."""
+    """Refine a search: the untried starts of most weight between the two tried starts that enclose
+    the worst one. ``harms`` has the harm from each tried start."""
     tried_us = sorted(harms)
     worst_us = max(tried_us, key=harms.__getitem__)
     place = tried_us.index(worst_us)
@@ -210,4 +229,4 @@ def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]
     high_us = tried_us[place + 1] if tried_us[place + 1 :] else starts[-1].at_us + 1
     near = [start for start in starts if low_us < start.at_us < high_us and start.at_us != worst_us]
     near.sort(key=lambda start: -start.weight)
-    return [start.at_us for start in near[:BESIDE]]
+    return [start.at_us for start in near[:NEIGHBOURS]]

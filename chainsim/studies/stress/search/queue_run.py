@@ -1,4 +1,10 @@
-"""Carries out the steps of a sketch on the ledger's payment queue."""
+"""Carries out the steps of a sketch on the ledger's payment queue.
+
+A *sketch* (see ``sketch``) is a rough, fast run of an outage, which serves to compare its possible
+starts. It has two kinds of step: payments go through the real rules of the queue, and all other
+business repeats the changes of balances that it made in the run without faults. A step's *position*
+is its index among all steps, and a ``Holding`` is an (account, asset).
+"""
 
 from __future__ import annotations
 
@@ -15,7 +21,7 @@ from nodes.ledger.values.codes import Refused
 
 
 class SketchedPayment(PlainPayment, frozen=True, gc=False):
-    """A queued payment, with its place among the steps and its value in a unit of valuation."""
+    """A queued payment. Its ``value`` is in ``unit``, the currency in which its harm is counted."""
 
     position: int
     at_us: int
@@ -24,7 +30,7 @@ class SketchedPayment(PlainPayment, frozen=True, gc=False):
 
 
 class Move(msgspec.Struct, frozen=True, gc=False):
-    """The changes of free balances that one receipt of the undisturbed run made."""
+    """The changes of spendable balances that one transaction made in the run without faults."""
 
     position: int
     at_us: int
@@ -39,18 +45,21 @@ SketchedStep = SketchedPayment | Move
 
 
 class QueueRun:
-    """The queue and the balances, and when each step ended that did not settle at its own time."""
+    """The payment queue and the balances during one sketch, with the outcome of its steps."""
 
     def __init__(
         self, block_size: int, balances: dict[Holding, int], waiting: Iterable[SketchedPayment] = ()
     ) -> None:
+        """Start from ``balances`` and ``waiting`` payments; a block has ``block_size`` steps."""
         self._block_size: Final = block_size
         self.queue: Final = PlainPayments[SketchedPayment](State())
         self.queue.free.update(balances)
         self.settled_us: Final[dict[int, int]] = {}
-        """By position; ``NEVER_US`` for a step that waits, or has failed."""
+        """When each step settled, by position, if not at its planned time. ``NEVER_US`` means that
+        it waits or has failed."""
         self.failed: Final = set[int]()
         self.withheld: list[SketchedStep] = []
+        """The steps that could not be carried out yet, which the caller may play again."""
         self.lacked_cash = False
         """Whether any step has found its payer without the cash."""
         for payment in waiting:
@@ -73,12 +82,14 @@ class QueueRun:
                 continue
             else:
                 try:
+                    # ``enter`` returns whether the payment settled at once.
                     if not queue.enter(step, now_us, True):
                         settled_us[step.position] = NEVER_US
                         self.lacked_cash = True
                 except Refused:
                     settled_us[step.position] = NEVER_US
                     self.failed.add(step.position)
+            # At the end of a block, the queue expires overdue payments and settles what it can.
             if queue.waiting and step.position % self._block_size == 0:
                 expired, settled = queue.settle(now_us)
                 for payment in expired:
@@ -87,6 +98,7 @@ class QueueRun:
                     settled_us[payment.position] = now_us
 
     def _move(self, move: Move, absent: Container[str]) -> None:
+        """Apply a move's changes, or withhold it if cash or one of its parties is missing."""
         free = self.queue.free
         is_funded = all(free[holding] + change >= 0 for holding, change in move.changes)
         if not is_funded:

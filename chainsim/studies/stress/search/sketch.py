@@ -1,7 +1,9 @@
 """Tries an outage on the ledger's payment queue alone, which is enough to compare its starts.
 
-Queued payments enter the queue at their planned times. All other business moves the balances that
-it moved without faults, unless an absent party has a part in it or its payer lacks the cash.
+Such a *sketch* takes milliseconds, so ``worst`` can try hundreds of starts for each target. Queued
+payments enter the queue at their planned times. All other business is a ``Move``: it repeats the
+changes of balances that it made in the *undisturbed* run (the one without faults), unless an absent
+party has a part in it or its payer lacks the cash. A ``Holding`` is an (account, asset).
 """
 
 from __future__ import annotations
@@ -28,8 +30,11 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
 
 Measure = Literal["held up", "failed", "late", "failed or late", "finish"]
+"""The kinds of harm: the most value that waits at one moment, the value that never settles, the
+value that settles after the day's close, the sum of those two, and the time from the close to the
+last late settlement."""
 Harm = dict[tuple[Measure, str], int]
-"""The size of each measure above zero, by unit of valuation; ``finish`` is a length of time."""
+"""The size of each harm above zero, by (measure, currency in which it is valued)."""
 
 CHECKPOINTS: Final = 200
 """The number of undisturbed states that are kept. A try begins at the last one before its start."""
@@ -72,6 +77,7 @@ class Sketch:
         self._stride: Final = len(steps) // CHECKPOINTS + 1
         self._checkpoints: Final[list[tuple[dict[Holding, int], list[SketchedPayment]]]] = []
         self._block_size: Final = len(steps) // MAX_BLOCKS + 1
+        # Run once without an outage, to record the checkpoints and when each step settles.
         opening = {(line.account, line.asset): line.amount for line in genesis.balances}
         run = QueueRun(self._block_size, opening)
         # A market may have far more accounts than take part, and each try copies a checkpoint.
@@ -85,7 +91,8 @@ class Sketch:
         ]
 
     def harm(self, unserved: Mapping[str, Spans], start_us: int) -> Harm:
-        """The harm of an outage in which parties are unserved at these times after its start."""
+        """The harm of an outage from ``start_us``. ``unserved`` has the periods in which each party
+        can't send, counted from that start."""
         # The hold-up is decided when the outage ends. Its backlog can still make a later payment
         # fail, which only a reliable sketch is asked to find.
         return self._measured(*self._try(unserved, start_us, goes_on=self.is_reliable))
@@ -101,11 +108,13 @@ class Sketch:
     ) -> tuple[QueueRun, int, int]:
         """Run an outage; return the run, the outage's end, and the time up to which it ran. It
         stops with the outage, unless it ``goes_on`` or something has failed or is about to."""
+        # Restore the last checkpoint, and play on to the outage's start.
         first = last = bisect_left(self._times_us, start_us)
         checkpoint = first // self._stride
         run = QueueRun(self._block_size, *self._checkpoints[checkpoint])
         run.play(self._steps[checkpoint * self._stride : first])
         run.lacked_cash = bool(run.queue.waiting)
+        # Play each period in which the same parties are absent, beginning with the withheld steps.
         edges_us = sorted(
             {0, *(us for spans in unserved.values() for span in spans for us in span)}
         )
@@ -118,6 +127,8 @@ class Sketch:
         end_us = start_us + edges_us[-1]
         self._fail_overdue(run, end_us)
         until_us = end_us
+        # Follow the backlog for up to ``MAX_STEPS`` if asked to, or if a step has failed that
+        # settles without the outage.
         has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
         if goes_on or (has_lost and last < first + MAX_STEPS):
             backlog, run.withheld = run.withheld, []
@@ -130,6 +141,7 @@ class Sketch:
         return run, end_us, until_us
 
     def _fail_overdue(self, run: QueueRun, now_us: int) -> None:
+        """Mark as failed each withheld or queued payment whose deadline has passed."""
         for step in (*run.withheld, *(order for order, _ in run.queue.waiting.values())):
             if isinstance(step, SketchedPayment) and (step.deadline_us or NEVER_US) < now_us:
                 run.failed.add(step.position)
@@ -137,6 +149,7 @@ class Sketch:
     def _measured(self, run: QueueRun, end_us: int, until_us: int) -> Harm:
         """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
         harm = Counter[tuple[Measure, str]]()
+        # For each unit: (when a step settles without the outage, when it does with it, its value).
         waits = defaultdict[str, list[tuple[int, int, int]]](list)
         for position, settled_us in run.settled_us.items():
             step, expected_us = self._steps[position], self._undisturbed_us[position]
@@ -145,6 +158,7 @@ class Sketch:
             if expected_us < until_us:
                 waits[step.unit].append((expected_us, settled_us, step.value))
             close_us, finish_us = self._close_after(step.at_us), min(settled_us, end_us)
+            # A step that still waits at the very end of the plan has failed too.
             if position in run.failed or settled_us == until_us == NEVER_US:
                 harm["failed", step.unit] += step.value
                 harm["failed or late", step.unit] += step.value
@@ -152,8 +166,8 @@ class Sketch:
                 harm["late", step.unit] += step.value
                 harm["failed or late", step.unit] += step.value
                 harm["finish", step.unit] = max(harm["finish", step.unit], finish_us - close_us + 1)
-        for unit, own in waits.items():
-            held, _ = self._rule.peak(own)
+        for unit, unit_waits in waits.items():
+            held, _ = self._rule.peak(unit_waits)
             if held:
                 harm["held up", unit] = held
         return dict(harm)
@@ -167,6 +181,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedP
     """Yield the queued payments that the ledger permits without faults."""
     holdings: dict[Holding, Holding] = {}
     for number, step in enumerate(baseline.requests.planned):
+        # A payment that only met a full queue (E_CAP) may be accepted in another run.
         body = body_of(step.plan) if step.plan and step.code in (OK, E_CAP) else None
         if step.plan is None or not isinstance(body, PaymentQueue):
             continue
@@ -179,7 +194,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedP
             amount=amount,
             deadline_us=body.deadline_us,
             is_urgent=bool(body.urgent),
-            position=0,
+            position=0,  # ``Sketch`` numbers the steps once they are sorted
             at_us=step.due_us,
             unit=valuation.unit_of(asset),
             value=round(valuation.worth(amount, asset)),
@@ -187,7 +202,10 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedP
 
 
 def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
-    """Yield all else that moves a balance without faults."""
+    """Yield a ``Move`` for everything but queued payments that changes a balance without faults.
+
+    Their positions are 0 until ``Sketch`` numbers them.
+    """
     for at_us, receipt in baseline.other_receipts:
         free = Counter[Holding]()
         for posting in receipt.postings:
@@ -197,6 +215,7 @@ def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
         if receipt.type in ("DVP_ACCEPT", "DVP_SETTLE"):  # a trade needs both of its sides
             parties.update(baseline.table.owner(posting.account) for posting in receipt.postings)
         elif receipt.type == "AUCTION_SETTLE":  # a bidder without cash loses only its own part
+            # Each debit becomes a move of its own, and the credits follow as one without a value.
             for holding in [holding for holding, change in free.items() if change < 0]:
                 asset, change = holding[1], free.pop(holding)
                 value = round(valuation.worth(-change, asset))
@@ -209,7 +228,8 @@ def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
 
 
 def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -> tuple[str, int]:
-    """The cash that changes hands in a receipt or, if none does, the quantity of another asset."""
+    """The (unit, value) of the cash that changes hands in a receipt or, if none does, of another
+    asset."""
     net = Counter[Holding]()
     for posting in receipt.postings:
         net[posting.account, posting.asset] += posting.delta
