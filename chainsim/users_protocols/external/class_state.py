@@ -1,4 +1,8 @@
-"""Finds state that a ``Node`` keeps in its class."""
+"""Finds state that a user's protocol keeps in its class instead of in its nodes.
+
+All simulated nodes would share such state, and no crash would reset it, so the host reports a
+change as an error.
+"""
 
 from __future__ import annotations
 

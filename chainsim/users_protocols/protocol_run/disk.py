@@ -1,4 +1,8 @@
-"""One node's disk in a run of the protocol alone, after "The disk" in the pipe's reference."""
+"""Models one node's disk, for runs of a user's protocol without a ledger or clients.
+
+A write is durable once a later *sync* has finished. A crash keeps only a prefix of the other
+writes. The node's *ledger* is represented by its number of decisions.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The entries of the kernel's journal, from which a run is told and traced."""
+"""The entries of the kernel's journal, from which a run's trace and description are derived.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *token* is a string that stands for a batch of requests, and a *lie* is
+a Byzantine node's forged message.
+"""
 
 from __future__ import annotations
 

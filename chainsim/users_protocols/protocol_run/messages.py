@@ -1,4 +1,9 @@
-"""The messages of a run of the protocol alone."""
+"""The messages that the nodes of a user's protocol send through the kernel.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A message's *labels* are its kind, log index and round. A *lie* is a
+forged message, and a *twin* is a second copy of a Byzantine validator.
+"""
 
 from __future__ import annotations
 

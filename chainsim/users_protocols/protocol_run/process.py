@@ -1,4 +1,9 @@
-"""The state that the kernel keeps for one running copy of a validator."""
+"""The state that the kernel keeps for one running copy of a validator.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *twin* is a second copy of a Byzantine validator, and a *trial* tries
+events on a copy of a node.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Finds where the messages of a finished run of the protocol alone went, and counts them."""
+"""Finds where the messages of a finished run went, and counts them.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *turn* is one event at a node with the node's answer. A *lie* is a
+forged message, and a *twin* is a second copy of a Byzantine validator. After the listed steps, a
+*healthy network* continues the run.
+"""
 
 from __future__ import annotations
 

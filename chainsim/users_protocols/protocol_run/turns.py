@@ -1,4 +1,9 @@
-"""Adds times to a kernel's journal, and groups its entries into the turns of the nodes."""
+"""Adds times to a kernel's journal, and groups its entries into *turns*: an event at a node, with
+the actions that answer it.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. Its *journal* lists all events and actions.
+"""
 
 from __future__ import annotations
 
