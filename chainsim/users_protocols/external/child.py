@@ -1,4 +1,8 @@
-"""A child process that answers each line with one line, and never outlives chainsim."""
+"""Runs a user's consensus protocol as a child process, which never outlives chainsim.
+
+chainsim writes each event as one line of JSON, and the child answers with one line of effects (see
+``wire``). Any breach of this exchange raises ``ChildFailure``.
+"""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ class ExternalReplica:
         self._session: Final = session
         self._env: Final = environment
         self.committee: Final = environment.committee
-        self._keys: Final = {it: self.committee.public_key(it) for it in self.committee.ids}
+        self._keys: Final = {id_: self.committee.public_key(id_) for id_ in self.committee.ids}
         run = SharedRun(
             self.committee.ids, session.log, session.digest_of, self._in_flight, session.fail
         )
@@ -119,7 +119,9 @@ class ExternalReplica:
         if not self._executing:
             return effects + self._submitter.submit_due(now_us)
         # Decisions are executed first, so that their requests aren't submitted again.
-        decisions = (place for place, it in enumerate(effects, 1) if isinstance(it, do.Deliver))
+        decisions = (
+            place for place, effect in enumerate(effects, 1) if isinstance(effect, do.Deliver)
+        )
         end = max(decisions, default=len(effects))
         self._postponed = effects[end:]
         return effects[:end]
@@ -258,7 +260,9 @@ class ExternalReplica:
             self._started_us.pop(effect.name, None)
             return [do.CancelTimer((effect.name, TIMER))]
         if type(effect) is wire.Replace:
-            return self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))
+            return self._write(
+                do.Compact(tuple(DiskRecord(bytes(record)) for record in effect.records))
+            )
         if type(effect) is wire.Note:
             return self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
         return self._report(effect)

@@ -1,4 +1,9 @@
-"""The state that an external protocol's nodes share in one run: process, tokens and transcript."""
+"""The state that the nodes of a user's protocol share in one run: process, tokens and transcript.
+
+The *child* is the process that runs the protocol; a *host* takes its place for a Python ``Node``
+class. A *token* is a string that stands for a batch of requests. The *transcript* of events and
+answers is replayed to check that the protocol is deterministic.
+"""
 
 from __future__ import annotations
 
@@ -176,7 +181,9 @@ class Session:
                 deferred = self.host.deferred(event.instance) if self.host else None
                 self.exchanges.append((event, effects, child.take_stderr(), deferred))
         if not self._has_written:
-            self._has_written = any(type(it) in (wire.Write, wire.Replace) for it in effects)
+            self._has_written = any(
+                type(effect) in (wire.Write, wire.Replace) for effect in effects
+            )
         if self._transcript_bytes < TRANSCRIPT_BYTES:
             self._transcript_bytes += len(line) + len(answer)
             self._transcript.append((line, answer))

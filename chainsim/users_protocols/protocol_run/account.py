@@ -109,8 +109,11 @@ class Teller:
                 handling = None
 
         scratch = self.notation.scratch()
-        texts = {it: (it.index, it.round, self._text(it, scratch, True)) for it in self._receivers}
-        said = {(it.sender, texts[it]) for it in effective}
+        texts = {
+            message: (message.index, message.round, self._text(message, scratch, True))
+            for message in self._receivers
+        }
+        said = {(message.sender, texts[message]) for message in effective}
         echoed = {text for _, text in said}
         for message, text in texts.items():
             if text in echoed and (message.sender, text) not in said:
@@ -269,12 +272,12 @@ class Teller:
         lost = []
         for write in restart.lost_writes:
             records = [write.data] if isinstance(write, wire.Write) else write.records
-            lost += [f"the unsynced record {value(program.document(it))}" for it in records]
+            lost += [f"the unsynced record {value(program.document(record))}" for record in records]
         if restart.lost_decisions > 0:
             lost.append(f"the last {restart.lost_decisions} blocks of its ledger")
         scratch = self.notation.scratch()
         before, after = restart.before, restart.after
-        changed = [it for it in before if before[it] not in (after.get(it), [], {})]
+        changed = [name for name in before if before[name] not in (after.get(name), [], {})]
         changed.sort(key=lambda name: len(scratch.value(before[name])))
         for name in changed[:MAX_FORGOTTEN]:
             rest = f" (now {value(after[name])})" if after.get(name) else ""
@@ -291,7 +294,9 @@ class Teller:
         for message in draft.messages:
             missed -= {process.id for process in self._receivers[message]} - {message.id}
         nodes = sorted(draft.nodes, key=order)
-        tokens = tuple(self.notation.text(draft.tokens[it]) for it in nodes if it in draft.tokens)
+        tokens = tuple(
+            self.notation.text(draft.tokens[node]) for node in nodes if node in draft.tokens
+        )
         return replace(
             draft.line,
             nodes=tuple(nodes),

@@ -44,12 +44,16 @@ class Blocks:
         self._hashes: Final[dict[str, dict[str, str]]] = defaultdict(dict)
         """For the first digits of a hash: each hash that begins so, and the id of its block."""
         documents = list(_documents(kernel, entries))
-        words = {_word(part) for it in containers(documents) for part in parts(it).values()}
+        words = {_word(part) for holder in containers(documents) for part in parts(holder).values()}
         self._referred: Final = {word[:MIN_PREFIX] for word in words}
-        self._decided: Final = {it.digest for _, it in entries if type(it) is wire.Decide}
+        self._decided: Final = {event.digest for _, event in entries if type(event) is wire.Decide}
         # A genesis block is usually neither sent nor stored.
-        documents += [it.instance.state() for it in kernel.processes.values() if it.instance]
-        objects = {encode(it): it for it in containers(documents) if type(it) is dict}
+        documents += [
+            process.instance.state() for process in kernel.processes.values() if process.instance
+        ]
+        objects = {
+            encode(holder): holder for holder in containers(documents) if type(holder) is dict
+        }
         # The smallest object with an id owns it. A message may pass on the id of its block.
         self._objects: Final = dict(sorted(objects.items(), key=lambda item: len(item[0])))
         if isinstance(kernel.program, NodeProgram):
@@ -65,13 +69,15 @@ class Blocks:
         """The id of the only block of which ``value`` is a hash, in full or shortened."""
         word = _word(value)
         hashes = self._hashes.get(word[:MIN_PREFIX], {})
-        ids = {id_ for it, id_ in hashes.items() if it.startswith(word) or word.startswith(it)}
+        ids = {
+            id_ for hash_, id_ in hashes.items() if hash_.startswith(word) or word.startswith(hash_)
+        }
         return hashes.get(word) or (ids.pop() if len(ids) == 1 else None)
 
     def are_in(self, value: Any) -> bool:
         """Whether a JSON value contains a block, or refers to one."""
-        inner = (part for it in containers([value]) for part in parts(it).values())
-        return any(self.hashed_as(it) or self.id_of(it) for it in inner)
+        inner = (part for holder in containers([value]) for part in parts(holder).values())
+        return any(self.hashed_as(part) or self.id_of(part) for part in inner)
 
     def _add_computed(self, codec: Codec) -> None:
         owners: dict[str, tuple[str, str]] = {}

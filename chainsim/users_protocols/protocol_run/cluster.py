@@ -1,6 +1,10 @@
-"""The nodes of a run of the protocol alone, and what their actions do.
+"""Holds the nodes of a run, and carries out their actions. The subclass ``Kernel`` adds the steps
+that make them act.
 
-``Kernel`` adds the steps that make them act.
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *token* is a string that stands for a batch of requests. A *lie* is a
+forged message, a *twin* is a second copy of a Byzantine validator, and a *trial* tries events on a
+copy of a node.
 """
 
 from __future__ import annotations
@@ -96,7 +100,9 @@ class Cluster:
             self.processes[name] = Process(
                 self.shared, name, id_, place, is_byzantine=id_ in byzantine
             )
-        self.honest: Final = [it for it in self.processes.values() if not it.is_byzantine]
+        self.honest: Final = [
+            process for process in self.processes.values() if not process.is_byzantine
+        ]
 
     @property
     def work(self) -> int:
@@ -177,7 +183,7 @@ class Cluster:
         # A handler that has raised leaves any state behind, and its exception is the failure.
         has_raised = bool(effects) and type(effects[-1]) is wire.Panic
         if not (process.is_byzantine or has_raised):
-            running = [it.instance for it in self.honest if it.instance is not None]
+            running = [peer.instance for peer in self.honest if peer.instance is not None]
             self.judge.tested_invariant(self.now_us, process.id, self.program.violation(running))
 
     def _send(self, process: Process, message: Message) -> None:

@@ -1,4 +1,9 @@
-"""Judges a run of the protocol alone, with those checks of a full run that need no ledger."""
+"""Checks a run of a user's protocol for safety, with those checks of a full simulation that need no
+ledger.
+
+A *token* is a string that stands for a batch of requests. A *claim* is a node's statement of an
+invariant, such as its vote in a round.
+"""
 
 from __future__ import annotations
 

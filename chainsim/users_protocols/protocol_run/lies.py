@@ -121,7 +121,9 @@ class Lies:
         if forgery is None or forgery.data == reading.data:
             return None
         # A value from the same place in the same kind of message has the right type.
-        is_typed = all(isinstance(it, Message) and it.kind == true.kind for _, it in changes)
+        is_typed = all(
+            isinstance(source, Message) and source.kind == true.kind for _, source in changes
+        )
         if not (is_typed or self._parses(msgspec.json.decode(forgery.data), true.kind, readings)):
             return None
         false = self.false_message(liar, true, forgery.data)
@@ -130,7 +132,10 @@ class Lies:
         origins: dict[str, Message | str] = {}
         for name, origin in changes:  # a field that changes twice has no single origin
             origins[name] = "" if name in origins else origin
-        fields = [journal.Altered(it, *forgery.changes[it], origins[it]) for it in forgery.changes]
+        fields = [
+            journal.Altered(field, *forgery.changes[field], origins[field])
+            for field in forgery.changes
+        ]
         self._send(liar, journal.Lied(true, false, fields), changes, None)
         return false
 
@@ -178,7 +183,9 @@ class Lies:
         """Whether the attacker can make or copy every signature in a document."""
         known = self._kernel.known[liar.id]
         signatures, learnt = self._signatures.get(liar.id, (set(), 0))
-        needed = {it for it in self.layout.signatures(forged) if it[0] != liar.id}
+        needed = {
+            signature for signature in self.layout.signatures(forged) if signature[0] != liar.id
+        }
         # Most lies need few signatures, so the messages are read only until all are found.
         for message in islice(known, learnt, None):
             if needed <= signatures:

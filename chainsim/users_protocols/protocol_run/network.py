@@ -1,6 +1,8 @@
 """Drives the kernel in virtual time, over a healthy network and with clients that keep asking.
 
-A search derives from ``Network``, and overrides the methods under "Choices".
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *token* is a string that stands for a batch of requests. A search for
+failures derives from ``Network``, and overrides the methods under "Choices".
 """
 
 from __future__ import annotations

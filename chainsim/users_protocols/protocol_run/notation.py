@@ -79,7 +79,9 @@ class Notation:
         if id_ in self._written and len(self._blocks.contents[id_]) == 1:
             return f"{kind} {name}".strip()
         self._written.add(id_)
-        own_id = {it: block[it] for it in ID_NAMES if self._blocks.hashed_as(block.get(it)) == id_}
+        own_id = {
+            key: block[key] for key in ID_NAMES if self._blocks.hashed_as(block.get(key)) == id_
+        }
         fields = self._fields(block, {"kind": kind, "type": kind, **own_id}, 1)
         return f"{kind or block.get(MARK, 'block')} {name}({fields})"
 
@@ -127,9 +129,9 @@ class Notation:
         if type(value) is dict:
             fields = self._fields(value, {}, depth + 1)
             return f"{value[MARK]}({fields})" if MARK in value else f"{{{fields}}}"
-        is_cut = len(value) > MAX_ITEMS and all(isinstance(it, dict | list) for it in value)
+        is_cut = len(value) > MAX_ITEMS and all(isinstance(item, dict | list) for item in value)
         is_cut = is_cut and not self._blocks.are_in(value[:-2])
-        items = [self.value(it, depth=depth + 1) for it in value[-2 if is_cut else 0 :]]
+        items = [self.value(item, depth=depth + 1) for item in value[-2 if is_cut else 0 :]]
         return f"[{f'{len(value) - 2} more, ' * is_cut}{', '.join(items)}]"
 
     def _fields(self, members: dict[Key, Any], left_out: dict[Any, Any], depth: int) -> str:
@@ -157,7 +159,9 @@ class Notation:
             return ""
         key = self._layout.signer_key(item)
         if type(item) is list:
-            return self.value([it for place, it in enumerate(item) if place != key], depth=depth)
+            return self.value(
+                [part for place, part in enumerate(item) if place != key], depth=depth
+            )
         if type(item) is not dict:
             return self.value(item, depth=depth)
         left_out: dict[Any, Any] = {**parts(holder), key: signer}

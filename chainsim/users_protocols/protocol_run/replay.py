@@ -1,4 +1,10 @@
-"""Turns the steps that a kernel has taken into a ``[schedule]``, and takes them again."""
+"""Turns the steps that a kernel has taken into a scenario's ``[schedule]`` table, and takes them
+again.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *lie* is a forged message, and a *twin* is a second copy of a Byzantine
+validator.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +60,11 @@ class Names:
         for message in self._sent[self._indexed :]:
             self._alike[_key(message)].append(message)
         self._indexed = len(self._sent)
-        return [it for it in self._alike[key] if receiver.id in it.to or receiver.id == it.id]
+        return [
+            message
+            for message in self._alike[key]
+            if receiver.id in message.to or receiver.id == message.id
+        ]
 
 
 def _key(message: Message) -> tuple[str, str, int, int, bool]:

@@ -1,4 +1,9 @@
-"""The detailed records of a run of the protocol alone: its messages, and what each node handled."""
+"""Makes the detailed trace records of a run: its messages, and what each node handled.
+
+The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step* (such
+as a delivery) at a time. A *turn* is one event at a node with the node's answer. The *pipe
+protocol* is the JSON lines of ``wire``.
+"""
 
 from __future__ import annotations
 

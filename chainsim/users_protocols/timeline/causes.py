@@ -30,7 +30,7 @@ def behind(
     ``index`` is the log position that they decide, or 0.
     """
     numbered = {step.number: step for step in steps}
-    voters = [{it.event.peer for it in (*_votes(steps, end), end)} for end in ends]
+    voters = [{vote.event.peer for vote in (*_votes(steps, end), end)} for end in ends]
     suspects = set.intersection(*voters) if ends[1:] else set()
     queue = [(0, -end.number) for end in ends]
     queue += [(NEAR, -_proposal(steps, end, index)) for end in ends]
@@ -47,15 +47,17 @@ def behind(
 
 
 def _earlier(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
-    return [it for it in steps if it.lane == step.lane and it.number < step.number]
+    return [other for other in steps if other.lane == step.lane and other.number < step.number]
 
 
 def _proposal(steps: list[TimelineStep], end: TimelineStep, index: int) -> int:
     """The number of the first step that proposed the value which ``end`` decides; 0 if none."""
-    tokens = {it.tokens for it in end.effects if it.what == "decide" and it.index == index}
+    tokens = {
+        effect.tokens for effect in end.effects if effect.what == "decide" and effect.index == index
+    }
     for step in steps:
-        for it in step.effects:
-            if it.what == "send" and it.index == index and it.tokens[:1] in tokens - {()}:
+        for item in step.effects:
+            if item.what == "send" and item.index == index and item.tokens[:1] in tokens - {()}:
                 return step.number
     return 0
 
@@ -67,13 +69,15 @@ def _reasons(
     Senders of a quorum's votes rank as far, except ``suspects``, who voted for both outcomes."""
     for vote in votes:
         yield NEAR if len(votes) == 1 or vote.event.peer in suspects else FAR, vote.cause
-    about = [it for it in earlier if not index or any(item.index == index for item in it.items)]
+    about = [
+        step for step in earlier if not index or any(item.index == index for item in step.items)
+    ]
     for distance, whats, candidates in (
         (NEAR, LEADERSHIP, earlier),
         (RELATED, ("boot",), earlier[1:]),
         (RELATED, ("write", "replace"), about),
     ):
-        if last := next((it for it in reversed(candidates) if it.has(*whats)), None):
+        if last := next((step for step in reversed(candidates) if step.has(*whats)), None):
             yield distance, last.number
 
 
@@ -88,19 +92,19 @@ def _votes(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
     if event.what != "receive":
         return []
     exact, covering = defaultdict(list), {}
-    for it in _earlier(steps, step):
-        other = it.event
+    for earlier in _earlier(steps, step):
+        other = earlier.event
         is_alike = other.shape == event.shape
         # A message with neither a term nor a value, such as a poll for an index, is no vote.
         may_vote = other.what == "receive" and (other.term is not None or other.tokens)
-        is_counted = is_alike or (decides and may_vote and other.peer != it.lane)
+        is_counted = is_alike or (decides and may_vote and other.peer != earlier.lane)
         if is_counted and other.subject == event.subject:
-            exact[other.peer, other.kind].append(it)
+            exact[other.peer, other.kind].append(earlier)
         elif is_alike and other.term == event.term and not event.tokens:
-            covering[other.peer] = it
+            covering[other.peer] = earlier
     votes = [vote for copies in exact.values() for vote in copies[-MAX_COPIES:]]
     voters = {step.lane, event.peer, *(peer for peer, _ in exact)}
-    if decides and 2 * len(voters) <= len({it.lane for it in steps}):
+    if decides and 2 * len(voters) <= len({other_step.lane for other_step in steps}):
         votes += [vote for peer, vote in covering.items() if peer not in voters]
     return votes
 
@@ -119,8 +123,12 @@ def during_stall(steps: list[TimelineStep], index: int, node: str) -> Iterator[l
         lambda step: step.has(*OUTAGES, *LEADERSHIP),
         lambda step: True,
     )
-    latest = [{it.pattern: it for it in steps if concerns(it)}.values() for concerns in topics]
-    for row in zip_longest(*(sorted(it, key=lambda step: -step.number) for it in latest)):
+    latest = [
+        {step.pattern: step for step in steps if concerns(step)}.values() for concerns in topics
+    ]
+    for row in zip_longest(
+        *(sorted(examples, key=lambda step: -step.number) for examples in latest)
+    ):
         for step in filter(None, row):
             votes = _votes(steps, step) if step.event.index == index else []
             yield [*{vote.event.peer: vote for vote in (*votes, step)}.values()]

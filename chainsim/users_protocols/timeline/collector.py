@@ -236,14 +236,14 @@ def _identity(message: Message) -> object:
 def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:
     """Find the latest send of ``message`` by identity, since other nodes may send equal ones."""
     identity = _identity(message)
-    found = (sending for it, sending in reversed(waiting) if it is identity)
+    found = (sending for sent, sending in reversed(waiting) if sent is identity)
     return next((sending for sending in found if fate in sending[1].fate), None)
 
 
 def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
     """Remove and return the packet that carries a ``send`` unchanged."""
-    for place, (to, it) in enumerate(sends):
-        if to == send.to and isinstance(it, Packet) and it.data == bytes(send.data):
+    for place, (to, packet) in enumerate(sends):
+        if to == send.to and isinstance(packet, Packet) and packet.data == bytes(send.data):
             return sends.pop(place)[1]
     return None
 
