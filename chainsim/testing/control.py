@@ -320,7 +320,7 @@ class Cluster(MessageRules):
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):
             self._oversights.note_seen(
-                it for it in result.checks if is_named(name, it.name, it.kind)
+                check for check in result.checks if is_named(name, check.name, check.kind)
             )
         with as_wrong_use():
             found = (

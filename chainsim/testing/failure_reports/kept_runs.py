@@ -104,7 +104,11 @@ def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
     # Bare, the name of the check `sometimes` would read as "now and then".
     names = {"sometimes": "the check `sometimes`"}
     broken = [names.get(check.name, check.name) for check in summary.checks if not check.ok]
-    broken += [it.title for it in summary.expectations if not it.ok and it.subject == "metric"]
+    broken += [
+        expected.title
+        for expected in summary.expectations
+        if not expected.ok and expected.subject == "metric"
+    ]
     for name in dict.fromkeys(failed_invariants):
         broken.append(f"the invariant {name}, which only the test checks")
     found = f"breaks {', '.join(broken)}." if broken else "no property is broken."

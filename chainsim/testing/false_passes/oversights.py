@@ -51,7 +51,9 @@ class Oversights:
             kind = kit_name(simulation.scenario.faults[index])
             late_us = simulation.world.faults.first_late_arrival_us(index)
             # A summary credits a cut that would have stopped the service, even if nothing was sent.
-            if not any(it.refusers or (it.touched and not it.no_effect) for it in periods):
+            if not any(
+                period.refusers or (period.touched and not period.no_effect) for period in periods
+            ):
                 reason = periods[-1].no_effect if periods else "it never began"
                 text = (
                     f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it "
@@ -72,7 +74,9 @@ class Oversights:
         if self.has_seen_failure:
             return
         checks = simulation.verdicts() if self.result is None else self.result.checks
-        broken = [it for it in _violated(checks) if not tolerated(it, simulation.scenario.expect)]
+        broken = [
+            check for check in _violated(checks) if not tolerated(check, simulation.scenario.expect)
+        ]
         if broken:
             text = (
                 f"no check() saw that this cluster violates safety ({broken[0].name}: "

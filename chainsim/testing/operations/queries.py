@@ -183,7 +183,10 @@ class Readings(GivesHints):
             self._warn_of_lost_pool(self._host(node))
             return ()
         requests = validator.mempool.requests()
-        return tuple(self._labels.name(it.operation, it.sender, it.number) for it in requests)
+        return tuple(
+            self._labels.name(request.operation, request.sender, request.number)
+            for request in requests
+        )
 
     def _warn_of_lost_pool(self, host: SimHost) -> None:
         # A predicate asks after every event, so each stop of a validator warns only once.

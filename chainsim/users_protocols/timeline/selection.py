@@ -84,7 +84,7 @@ def _faults(
     active = [
         (not fault.hostile, -fault.from_us, fault.index)
         for fault in faults
-        if any(fault.from_us <= it.at_us <= (fault.until_us or it.at_us) for it in shown)
+        if any(fault.from_us <= step.at_us <= (fault.until_us or step.at_us) for step in shown)
         and not (fault.nothing or (fault.nodes and lanes.isdisjoint(fault.nodes)))
     ]
     indexes = {index for *_, index in sorted(active)[:MAX_FAULTS]}
@@ -120,7 +120,7 @@ def _stall(steps: list[TimelineStep], violation: FirstViolation) -> tuple[list[T
         step
         for step in own
         if step.height == index
-        or any(it.what == "decide" and it.index == index for it in step.effects)
+        or any(effect.what == "decide" and effect.index == index for effect in step.effects)
     )
     start = next(reached)
     return before[before.index(start) :], index + 1
@@ -142,7 +142,7 @@ def select(
         shown, what = [step for step in steps if step.number <= last], "all events up to ✗"
     elif is_default and violation is not None:
         start = _stall(steps, violation)[0][0].number
-        shown = [it for it in steps if it.number >= start or it.has(*OUTAGES, *LEADERSHIP)]
+        shown = [step for step in steps if step.number >= start or step.has(*OUTAGES, *LEADERSHIP)]
         what = "faults, elections, and all since the last decision before the violation"
     shown = [*filter(wanted.admits, shown)]
     if wanted.nodes:
@@ -155,7 +155,7 @@ def select(
     kept |= {step.number for step in shown if step in ends}
     # A step that changes something is shown with the step that sent its message.
     kept |= {step.cause for step in shown if step.number in kept and step.has(*CHANGES)}
-    shown = [it for it in steps if it.number in kept and wanted.admits(it)]
+    shown = [step for step in steps if step.number in kept and wanted.admits(step)]
     what += ", without repetition"
     if len(shown) <= MAX_SHOWN:
         return shown, what
@@ -181,9 +181,11 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
     if not summary.schedule:
         before = [step for step in before if step.at_us <= violation.at_us]
     is_quorum = len(violation.claims) == 1
-    if claimed := [step for it in violation.claims for step in _claiming(before, it, is_quorum)]:
+    if claimed := [
+        step for claim in violation.claims for step in _claiming(before, claim, is_quorum)
+    ]:
         return claimed
-    own = [it for it in before if it.lane == violation.node]
+    own = [step for step in before if step.lane == violation.node]
     what = "elected" if violation.check == "one-leader-per-term" else "decide"
     outcomes = [
         (step, item)
@@ -196,13 +198,15 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
         if step.lane != violation.node:
             continue
         if what == "elected":
-            rivals = [s for s, it in outcomes if it.term == item.term and s.lane != step.lane]
+            rivals = [
+                s for s, outcome in outcomes if outcome.term == item.term and s.lane != step.lane
+            ]
         else:
-            rivals = [s for s, it in outcomes if _contradict(it, item)]
+            rivals = [s for s, outcome in outcomes if _contradict(outcome, item)]
         if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
-            return [it for it in rivals[:1] if it is not step] + [step]
+            return [rival for rival in rivals[:1] if rival is not step] + [step]
     # Effects are traced after the CPU and disk are done, so the last step may be a later one.
-    is_about = own and any(it.index == violation.height > 0 for it in own[-1].effects)
+    is_about = own and any(effect.index == violation.height > 0 for effect in own[-1].effects)
     return own[-1:] if is_about or violation.check == "invariant" else []
 
 
@@ -217,7 +221,7 @@ def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> l
         if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
         if (item.kind in QUORUM_RULES) == is_quorum
     ]
-    return [max(found, key=lambda it: it[:2])[2]] if found else []
+    return [max(found, key=lambda entry: entry[:2])[2]] if found else []
 
 
 def _contradict(one: Item, other: Item) -> bool:
@@ -239,8 +243,10 @@ def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
             kept.append(step)
             continue
         items = (step.event, *step.actions)
-        content = tuple((it.shape, it.peer, it.fate, it.subject, it.text) for it in items)
-        shape = tuple((it.shape, it.peer, it.fate) for it in items)
+        content = tuple(
+            (item.shape, item.peer, item.fate, item.subject, item.text) for item in items
+        )
+        shape = tuple((item.shape, item.peer, item.fate) for item in items)
         counts = shapes.setdefault(step.lane, Counter())
         counts[shape] += 1
         if content not in seen[step.lane] and counts[shape] <= REPEATS:
@@ -256,8 +262,8 @@ def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
     comes with the timer, boot or submission that caused it, and with all other effects of that.
     """
     decided = [item for step in steps for item in step.effects if item.what == "decide"]
-    own = {token for it in decided if it.index == index for token in it.tokens}
-    others = {token for it in decided for token in it.tokens} - own
+    own = {token for item in decided if item.index == index for token in item.tokens}
+    others = {token for item in decided for token in item.tokens} - own
     roots: dict[int, int] = {}
     about, elsewhere = set[int](), set[int]()
     for step in steps:
@@ -275,6 +281,8 @@ def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
     start = max((roots[n] for n in elections if n < min(about)), default=0)
     cascades |= {roots[n] for n in elections if n >= start}
     unrelated = {roots[number] for number in elsewhere}
-    written = {roots[it.number] for it in steps if it.number >= start and it.has("write")}
+    written = {roots[step.number] for step in steps if step.number >= start and step.has("write")}
     cascades |= written - unrelated
-    return [it for it in steps if roots[it.number] in cascades or it.has(*OUTAGES, *LEADERSHIP)]
+    return [
+        step for step in steps if roots[step.number] in cascades or step.has(*OUTAGES, *LEADERSHIP)
+    ]

@@ -99,7 +99,9 @@ class View:
         mark = "✗" if step in self._marked else "●"
         if len(self._lanes) > MAX_LANES:
             return mark
-        return "".join(mark if it == step.lane else "·" if step.lane else "━" for it in self._lanes)
+        return "".join(
+            mark if lane == step.lane else "·" if step.lane else "━" for lane in self._lanes
+        )
 
     def _is_shown(self, effect: Item) -> bool:
         if effect.what == "claim":
@@ -110,7 +112,15 @@ class View:
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
             effects,
-            lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text, it.synced_us),
+            lambda item: (
+                item.what,
+                item.kind,
+                item.index,
+                item.term,
+                item.name,
+                item.text,
+                item.synced_us,
+            ),
         )
         every = [[*same] for _, same in groups]
         kept = self._most_telling(every, indexes) if self._length == BRIEF else every
@@ -176,11 +186,13 @@ def _pending(steps: list[TimelineStep]) -> list[str]:
         if step.has("boot", "down"):
             timers.clear()
         timers.pop(step.event.name, None)
-        for it in step.effects:
-            if it.what == "timer":
-                timers[it.name] = f"{it.name} ({seconds(it.after_us)} from {_time(step.at_us)})"
-            elif it.what == "cancel":
-                timers.pop(it.name, None)
+        for effect in step.effects:
+            if effect.what == "timer":
+                timers[effect.name] = (
+                    f"{effect.name} ({seconds(effect.after_us)} from {_time(step.at_us)})"
+                )
+            elif effect.what == "cancel":
+                timers.pop(effect.name, None)
     return [*timers.values()]
 
 
@@ -188,7 +200,9 @@ def _cut(text: str, length: int, tokens: set[str]) -> str:
     """Shorten a text by cutting its middle, or its end if that keeps one of ``tokens`` visible."""
     if len(text) <= length + MARGIN:
         return text
-    end = max((text.find(it) + len(it) + MARGIN for it in tokens if it in text), default=0)
+    end = max(
+        (text.find(token) + len(token) + MARGIN for token in tokens if token in text), default=0
+    )
     if not length // 2 < end < len(text):
         return shortened(text, length)
     return shortened(text[: max(end, length)], length) + "…"
