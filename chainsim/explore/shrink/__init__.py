@@ -1,6 +1,7 @@
-"""Reduces a failing scenario to a minimal one.
+"""Reduces a failing scenario to a minimal one, for ``chainsim shrink`` and the search for failures.
 
-A failure keeps its ``category``: a livelock stays a livelock, and an exception keeps its line.
+The smaller scenario must fail in the same way: a livelock stays a livelock, and an exception is
+still raised at the same line. Start reading at ``shrinker.py``.
 """
 
 from consensus.support.module_aliases import forward_attributes

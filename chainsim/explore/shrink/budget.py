@@ -1,4 +1,7 @@
-"""Limits shrinking by simulated events, so that its result doesn't depend on the machine."""
+"""Limits the work of shrinking, which reruns ever smaller versions of a failing scenario.
+
+The main limit counts simulated events, so that the result doesn't depend on the machine's speed.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,7 @@ from typing import Final
 from chainsim.support import wall_clock
 
 MAX_EVENTS: Final = 1_000_000
-"""The events of all candidates of one failure; one to two minutes of a core."""
+"""Default limit on the events of all runs for one failure. They take a core one to two minutes."""
 SETUP_EVENTS: Final = 50
 """The cost of validating and building a candidate, counted as this many events."""
 
@@ -31,7 +34,7 @@ class Budget:
 
     @property
     def left_s(self) -> float:
-        """The real time that the next run may take; none once the events are spent."""
+        """The seconds of real time that the next run may take; 0 once the events are spent."""
         return self._limit_s - self.elapsed_s if self._events < self._max_events else 0
 
     @property

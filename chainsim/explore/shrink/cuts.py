@@ -1,4 +1,8 @@
-"""The first step of shrinking: large cuts that follow from the trace of the failing run."""
+"""The first step of shrinking a failing scenario: large cuts that follow from its run's trace.
+
+A fault that affected nothing probably didn't cause the failure, nor did a fault or a step of the
+workload that came after it. Removing all of these at once saves many trial runs.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +26,9 @@ class Cuts:
         self._violated_us: Final[dict[str, int]] = {}
         """The time of each check's first violation."""
         self._started_us: Final[dict[int, int]] = {}
-        """By index: when a fault first started."""
+        """Index in ``scenario.faults`` -> the time at which that fault first started."""
         self._effective: Final[set[int]] = set()
+        """The indexes of the faults that affected anything."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Violation, self._on_violation)
@@ -44,6 +49,7 @@ class Cuts:
         end_us = self._violated_us.get(check)
         if end_us is not None:
             early = {index for index, at_us in self._started_us.items() if at_us <= end_us}
+            # ``spelt_out`` turns generated workloads into scripts, whose steps can be cut.
             short = _without_later_steps(spelt_out(scenario), end_us)
             yield _with_faults(short, early & self._effective)
             yield _with_faults(short, early)
@@ -57,9 +63,9 @@ def _with_faults(scenario: Scenario, indexes: set[int]) -> Scenario:
 
 def _without_later_steps(scenario: Scenario, end_us: int) -> Scenario:
     workloads = tuple(
-        replace(each, steps=tuple(step for step in each.steps if (step.at or 0) <= end_us))
-        if isinstance(each, Script | Verbs)
-        else each
-        for each in scenario.workload
+        replace(workload, steps=tuple(step for step in workload.steps if (step.at or 0) <= end_us))
+        if isinstance(workload, Script | Verbs)
+        else workload
+        for workload in scenario.workload
     )
     return replace(scenario, workload=workloads)

@@ -1,7 +1,9 @@
-"""Replaces the end of a run by what a healthy network would do.
+"""Shortens a failing schedule by replacing its end with what a healthy network would do.
 
-Once a fork is certain, the search may still disturb the run for many rounds. Those rounds can't be
-deleted, because the second decision builds on them. But a healthy network reaches it sooner.
+A schedule lists the steps (deliveries, time-outs, restarts) of a run of the protocol alone, which a
+``Kernel`` executes. In a fork, two nodes decide different values. Once that is certain, the search
+may still disturb the run for many rounds. Those rounds can't be deleted, because the second
+decision builds on them. But a healthy network reaches that decision sooner.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from scenarios.support.rng import Stream
 from scenarios.tables.schedule_spec import Deliver, Step
 
 EVENTS_PER_LINK: Final = 15
-"""For each pair of validators, the events in which the healthy network must repeat the failure."""
+"""A healthy ending may take this many events for each pair of validators to repeat the fork."""
 
 
 def healthy_endings(scenario: Scenario) -> Iterator[Scenario]:
@@ -30,27 +32,33 @@ def healthy_endings(scenario: Scenario) -> Iterator[Scenario]:
     kernel = run_steps(scenario, recovers=False).kernel
     if not (kernel.judge.height and kernel.first_decisions):
         return
-    keeper, deciding = kernel.first_decisions[
+    # Find the node that decided first at the height of the fork, and the step in which it did.
+    first_decider, deciding_step = kernel.first_decisions[
         min(kernel.judge.height, len(kernel.first_decisions)) - 1
     ]
     steps = steps_of(scenario)
-    needed = StepOrder(kernel).needed_for(deciding)
+    needed = StepOrder(kernel).needed_for(deciding_step)
     before = [step for place, step in enumerate(steps) if place in needed]
     after = [step for place, step in enumerate(steps) if place not in needed]
+    # Try to hand over to the healthy network at the start of each phase after that decision.
     phases = set()
     for cut, step in enumerate(after):
         phase = (step.message.type, step.message.round) if isinstance(step, Deliver) else step
         if phase not in phases:
             phases.add(phase)
             nodes = [*dict.fromkeys(later.node for later in reversed(after[cut:]))]
-            if ended := _ended(scenario, (*before, *after[:cut]), keeper.id, nodes):
+            if ended := _ended(scenario, (*before, *after[:cut]), first_decider.id, nodes):
                 yield ended
 
 
 def _ended(
     scenario: Scenario, steps: tuple[Step, ...], keeper: str, nodes: list[str]
 ) -> Scenario | None:
-    """Take the steps, and go on without the ``keeper``. ``nodes`` chooses between twins."""
+    """Replay ``steps``, then let a healthy network go on without the node ``keeper``.
+
+    Returns the resulting scenario if it still fails. A Byzantine validator may run as two copies
+    (twins), of which only the one that comes first in ``nodes`` goes on.
+    """
     assert scenario.schedule is not None
     kernel = Kernel(scenario, scenario.schedule.byzantine)
     with suppress(*PROTOCOL_ERRORS), kernel.program.running(lambda: kernel.events):
@@ -58,7 +66,8 @@ def _ended(
         Replay(kernel).take_all(steps)
         network = Network(kernel, Stream(0, "ending"))
         # The messages of the last step are still under way.
-        network.forget_messages(keep=sum(it.step == len(kernel.taken) - 1 for it in kernel.sent))
+        last_step = len(kernel.taken) - 1
+        network.forget_messages(keep=sum(message.step == last_step for message in kernel.sent))
         for name in (*nodes, *kernel.ids):
             process = kernel.processes[name]
             if process.id != keeper and not network.copies[process.id]:

@@ -33,7 +33,7 @@ MILESTONES: Final = (
     "checkpoint-stable",
     "epoch-entered",
 )
-"""Milestones that are reported, besides faults and processes that start or end."""
+"""The protocol events that are worth reporting, besides faults and nodes that start or stop."""
 EVENTS: Final = 12
 """Maximum number of events reported."""
 
@@ -113,7 +113,7 @@ def likelihood(
     task = Task(scenario=scenario, failure=original.failure, tries=tries)
     coarse = [original.failed_us * k // (points - 1) for k in range(points)]
     more = max(1, points // 2)
-    found: dict[int, Point] = {}
+    point_at: dict[int, Point] = {}
     interrupted = False
 
     def curve() -> Likelihood:
@@ -121,22 +121,25 @@ def likelihood(
             check=original.failure.check,
             detail=original.failure.detail,
             failed_us=original.failed_us,
-            points=tuple(found[at_us] for at_us in sorted(found)),
+            points=tuple(point_at[at_us] for at_us in sorted(point_at)),
             events=(),
             interrupted=interrupted,
         )
 
     def measured(moments: list[int]) -> None:
-        for point in _measured(task, [each for each in moments if each not in found], executor):
-            found[point.at_us] = point
+        for point in _measured(
+            task, [at_us for at_us in moments if at_us not in point_at], executor
+        ):
+            point_at[point.at_us] = point
             if tell is not None:
-                tell(len(found), points + more)
+                tell(len(point_at), points + more)
 
     try:
+        # First measure evenly over the whole run, then more densely where the curve rises most.
         measured(coarse)
         measured(_between(*curve().rise, more))
     except (Interrupted, Abandoned):
-        if not found:
+        if not point_at:
             raise
         interrupted = True
     done = curve()
@@ -147,18 +150,21 @@ def likelihood(
 
 
 def _between(first: Point, last: Point, count: int) -> list[int]:
+    """Return up to ``count`` evenly spaced times between two points."""
     width_us = last.at_us - first.at_us
     return sorted({first.at_us + width_us * k // (count + 1) for k in range(1, count + 1)})
 
 
 def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
+    """Measure a point for each of the times on the executor, and yield them as they finish."""
     futures = {executor.submit(measure, task, at_us) for at_us in moments}
     try:
         while futures:
             done, futures = wait(futures, POLL_S, FIRST_COMPLETED)
-            for future in sorted(done, key=lambda it: it.exception() is not None):
+            # Yield the results before raising any exception, so that none of them is lost.
+            for future in sorted(done, key=lambda finished: finished.exception() is not None):
                 yield future.result()
-            checkpoint()
+            checkpoint()  # raises after Ctrl-C or a deadline
     finally:
         for future in futures:
             future.cancel()
@@ -249,7 +255,7 @@ class _OriginalRun:
 
     def between(self, first_us: int, last_us: int) -> tuple[str, ...]:
         """Describe the events in a time interval; routine milestones only if none other exist."""
-        within = [each for each in self._events if first_us < each[0] <= last_us]
-        rare = [each for each in within if each[1]]
-        lines = [f"{at_us / 1e6:.3f} s  {text}" for at_us, _, text in rare or within]
+        within = [event for event in self._events if first_us < event[0] <= last_us]
+        important = [(at_us, is_rare, text) for at_us, is_rare, text in within if is_rare]
+        lines = [f"{at_us / 1e6:.3f} s  {text}" for at_us, _, text in important or within]
         return tuple(capped(lines, EVENTS, "… and {:,} more"))

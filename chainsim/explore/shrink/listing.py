@@ -1,4 +1,8 @@
-"""Lists a shrunk scenario's faults and scripted transactions, one line each."""
+"""Lists what is left of a scenario after shrinking: its faults and transactions, one line each.
+
+A run of the protocol alone has a schedule of deliveries and time-outs instead. It is shown as an
+*account*: a narrative of what each node did.
+"""
 
 from __future__ import annotations
 
@@ -26,14 +30,14 @@ from scenarios.workload.verbs import Verbs
 MAX_LINES: Final = 20
 """The number of faults, and of steps, that are listed."""
 ACCOUNT_WIDTH: Final = 100
-"""The width of an account if the output is no terminal."""
+"""The width in columns of a run's narrative if the output is not a terminal."""
 MAX_ITEMS: Final = 3
-"""The number of items shown of a list in a transaction."""
+"""The maximum number of items that are shown of a list inside a transaction."""
 
 
 def remaining_lines(scenario: Scenario) -> list[str]:
-    """The faults and the steps, each under a heading if there are any. A run of the protocol alone
-    is told instead."""
+    """List the faults and the steps, each under a heading. For a run of the protocol alone, return
+    its narrative instead, or nothing if that is too long."""
     if scenario.schedule is not None:
         width = shutil.get_terminal_size((ACCOUNT_WIDTH, 0)).columns
         run = ScheduledRun(scenario).steps()
@@ -46,7 +50,7 @@ def remaining_lines(scenario: Scenario) -> list[str]:
 
 
 def as_told(failure: Found, scenario: Scenario) -> Found:
-    """A scenario's failure, with the names of its account if the protocol runs alone."""
+    """Reword a safety failure of the protocol alone with the names used in its narrative."""
     if scenario.schedule is not None and failure.kind == "safety":
         for check in ScheduledRun(scenario).checks:
             if check.name == failure.check and not check.ok:
@@ -66,11 +70,12 @@ def fault_lines(scenario: Scenario) -> list[str]:
 
 def step_lines(scenario: Scenario) -> list[str]:
     """Time, sender, type and main fields of the first ``MAX_LINES`` steps, in time order."""
-    scripts = [each for each in scenario.workload if isinstance(each, Script)]
-    steps = sorted((step for each in scripts for step in each.steps), key=lambda step: step.at)
+    scripts = [workload for workload in scenario.workload if isinstance(workload, Script)]
+    steps = sorted((step for script in scripts for step in script.steps), key=lambda step: step.at)
     units = scenario_units(scenario)
+    # Auction id -> the series of bonds on sale, which gives a bid's amount its unit.
     auctioned = {
-        it.body.get("id"): it.body.get("series") for it in steps if it.tx == "AUCTION_OPEN"
+        step.body.get("id"): step.body.get("series") for step in steps if step.tx == "AUCTION_OPEN"
     }
     rows = [
         (
@@ -81,11 +86,21 @@ def step_lines(scenario: Scenario) -> list[str]:
         )
         for step in steps[:MAX_LINES]
     ]
-    at = max((len(time) for time, *_ in rows), default=0)
-    lines = [line.rstrip() for line in aligned([(time.rjust(at), *rest) for time, *rest in rows])]
-    verbs = [verb for each in scenario.workload if isinstance(each, Verbs) for verb in each.steps]
+    time_width = max((len(time) for time, *_ in rows), default=0)
+    lines = [
+        line.rstrip() for line in aligned([(time.rjust(time_width), *rest) for time, *rest in rows])
+    ]
+    # Verbs are actions such as ``pay``, which stand for one or more transactions.
+    verbs = [
+        verb
+        for workload in scenario.workload
+        if isinstance(workload, Verbs)
+        for verb in workload.steps
+    ]
     for verb in verbs[: MAX_LINES - len(lines)]:
-        lines.append(f"{'next' if verb.at is None else show_duration(verb.at):>{at}}  {verb}")
+        lines.append(
+            f"{'next' if verb.at is None else show_duration(verb.at):>{time_width}}  {verb}"
+        )
     return lines + _rest(len(steps) + len(verbs))
 
 
@@ -95,7 +110,7 @@ def _rest(count: int) -> list[str]:
 
 def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
     """A step's fields. An amount without a unit is of the series that the step is about."""
-    named = (step.body.get(it) for it in ("series", "scope"))
+    named = (step.body.get(name) for name in ("series", "scope"))
     defined = step.body.get("id") if step.tx == "SERIES_DEFINE" else None
     series = next(filter(None, (*named, defined, auctioned.get(step.body.get("auction")))), "")
 
@@ -105,6 +120,7 @@ def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
         stated = parse_amount(value) if isinstance(value, str) else Amount(value, series)
         return units.text(stated.minor, stated.asset)
 
+    # The envelope is the part of a transaction that all types share.
     envelope: dict[str, Any] = {"expiry_height": step.expiry_height or None, "units": step.units}
     approvals = step.approvals and to_document(step.approvals, brief=True)
     envelope |= {"step_reference": step.reference, "approvals": approvals}
@@ -120,6 +136,7 @@ def _fields(table: dict[str, Any]) -> Iterator[str]:
         if name.endswith("_us") and isinstance(value, int) and value >= 0:
             yield f"{name.removesuffix('_us')}={show_duration(value)}"
         else:
+            # The suffix ``_e4`` marks a fixed-point number with four decimals, such as a price.
             yield f"{name.removesuffix('_e4')}={_shown(value)}"
 
 

@@ -1,7 +1,10 @@
-"""The passes of shrinking: each proposes simpler versions of a scenario, largest steps first.
+"""The passes of shrinking: each proposes simpler versions of a scenario, largest cuts first.
 
 A pass is a pure function that returns candidates. ``shrink`` takes the first one that still fails
 in the same way, and asks the pass again. To add one, write it and its line in ``PASSES``.
+
+Faults are of many classes, so the passes look up their fields by name. ``for_`` and ``from_`` are
+the keys ``for`` and ``from`` of a scenario file.
 """
 
 from __future__ import annotations
@@ -47,6 +50,7 @@ outside the fault model."""
 TARGETS: Final = ("node", "nodes", "from_", "to")
 """Fields that name the nodes that a fault affects."""
 IN_STAGES: Final = ("isolated", "spared")
+"""The fields that name nodes in a ``stage`` fault, which cuts validators off for a while."""
 ROUND_US: Final = 10_000
 """Times are rounded to a multiple of this if the run still fails."""
 
@@ -98,6 +102,7 @@ def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
 
 def _shorter_periods(requests: Requests) -> Iterator[Requests]:
     """Yield the workload without its last or its first half, then quarter, and so on."""
+    # The number of requests, rounded up. The rate is per hour.
     count = -((requests.start - requests.stop) * requests.rate // HOUR_US)
     cut = count // 2
     while cut:
@@ -116,15 +121,17 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     for gone in reversed(scenario.validators):
         validators = tuple(v for v in scenario.validators if v is not gone)
         faults = tuple(
-            kept for fault in scenario.faults if (kept := _without_node(fault, gone.id)) is not None
+            remaining
+            for fault in scenario.faults
+            if (remaining := _without_node(fault, gone.id)) is not None
         )
         yield without_lost_nodes(replace(scenario, validators=validators, faults=faults))
 
 
 def shorten(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario with a shorter duration."""
-    for share in (8, 4, 2):
-        yield replace(scenario, duration=max(1, scenario.duration // share))
+    for divisor in (8, 4, 2):
+        yield replace(scenario, duration=max(1, scenario.duration // divisor))
 
 
 def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
@@ -144,22 +151,28 @@ def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario in which a fault hits fewer nodes, message types or fields."""
     for index, fault in enumerate(scenario.faults):
         for name in ("nodes", "from_", "to", "receivers", "types", "changes", *IN_STAGES):
-            several = getattr(fault, name, ())
-            if isinstance(several, tuple) and len(several) > 1:
-                for left in without_parts(several):
+            items = getattr(fault, name, ())
+            if isinstance(items, tuple) and len(items) > 1:
+                for left in without_parts(items):
                     if left:
                         yield with_changed_fault(scenario, index, {name: left})
 
 
 def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
-    """Yield copies of the scenario that partition duplicated validators in fewer views."""
+    """Yield copies of the scenario in which twins split the network in fewer views.
+
+    Twins are two copies of a Byzantine validator. Their fault's ``groups`` has a pair of entries
+    for each view: the peers of the first copy, and those of the second.
+    """
     for index, fault in enumerate(scenario.faults):
         groups = getattr(fault, "groups", ())
         if not traits_of(getattr(fault, "behaviour", "")).HAS_TWIN or len(groups) <= 2:
             continue
+        # Keep only the first pairs.
         for kept in range(2, len(groups), 2):
             if all(groups[:kept]) or kept > 2:
                 yield with_changed_fault(scenario, index, {"groups": groups[:kept]})
+        # Or let both copies reach all peers in one of the views.
         peers = tuple(v.id for v in scenario.validators if v.id not in fault.selectors())
         for place in range(0, len(groups), 2):
             pair = (peers, peers)
@@ -175,7 +188,7 @@ def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
             if field.name in TIMES or field.required:
                 continue
             if field.name == "changes" and hasattr(fault, "behaviour"):
-                continue  # if empty, they are drawn; ``fewer_nodes`` finds which one matters
+                continue  # empty means "at random"; ``fewer_nodes`` finds the change that matters
             default = field.default
             if default is msgspec.NODEFAULT or getattr(fault, field.name) == default:
                 continue
@@ -191,7 +204,9 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
     consensus = scenario.consensus
     if consensus.limits is not None:
         yield replace(scenario, consensus=replace(consensus, limits=None))
-        given = [it for it in msgspec.structs.asdict(consensus.limits).items() if it[1] is not None]
+        given = [
+            item for item in msgspec.structs.asdict(consensus.limits).items() if item[1] is not None
+        ]
         for kept in filter(None, without_parts(given)):
             limits = ConsensusLimits(**dict(kept))
             yield replace(scenario, consensus=replace(consensus, limits=limits))
@@ -199,7 +214,7 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, consensus=replace(consensus, block_max_bytes=None))
     if scenario.disk.rewrite_after != Disk().rewrite_after:
         yield replace(scenario, disk=replace(scenario.disk, rewrite_after=Disk().rewrite_after))
-    # A small pool is live only with a request window that is as small.
+    # A small mempool makes progress only with a request window that is as small.
     if consensus.limits is None and scenario.genesis.policies.request_window is not None:
         policies = replace(scenario.genesis.policies, request_window=None)
         yield replace(scenario, genesis=replace(scenario.genesis, policies=policies))
@@ -232,14 +247,17 @@ def plain_requests(scenario: Scenario) -> Iterator[Scenario]:
 def default_settings(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of a scenario without assets in which one group of settings is reset: the tags
     and ``[explore]``, the disk, or the consensus parameters."""
-    own = scenario.consensus
+    consensus = scenario.consensus
     if has_assets(scenario):
         return
     yield replace(scenario, tags=(), explore=None)
     yield replace(scenario, disk=Disk())
-    # Limits are drawn to fit the window, and the time for building a block to fit its interval.
-    if own.limits is None and conduct(scenario).max_build_us is None:
-        kept = {name: getattr(own, name) for name in ("protocol", "signatures", "tuning", "qbft")}
+    # The search chose any limits to fit the window, and the time for building a block to fit the
+    # block interval. So the parameters are reset only if neither is set.
+    if consensus.limits is None and conduct(scenario).max_build_us is None:
+        kept = {
+            name: getattr(consensus, name) for name in ("protocol", "signatures", "tuning", "qbft")
+        }
         yield replace(scenario, consensus=Consensus(**kept))
 
 
@@ -287,6 +305,7 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
             continue
         if not left and name in TARGETS:
             return None
+        # A single pair of groups with an empty side no longer splits anything.
         if name == "groups" and not all(left) and len(left) <= 2:
             return None
         changes[name] = left
@@ -296,6 +315,7 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
 
 
 def _without(value: Any, gone: str) -> Any:
+    """Remove the id ``gone`` from nested tuples; return None if ``value`` is that id itself."""
     if isinstance(value, tuple):
         return tuple(_without(item, gone) for item in value if item != gone)
     return None if value == gone else value

@@ -1,4 +1,9 @@
-"""Keeps the steps of a run of the protocol alone up to a moment, and draws the rest again."""
+"""Replays a failing run of the protocol alone up to a moment, and draws the rest at random again.
+
+``likelihood.py`` counts how many such continuations still fail. The run is a list of steps, such as
+deliveries and time-outs, which a ``Kernel`` executes. An ``Adversary`` chooses the new steps, and
+its *moves* are the kinds of disturbance that it uses.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +34,7 @@ class Beginning:
         kernel = self._original.kernel
         # A step's own time is only its earliest: a timer or a message may make it later.
         ends_us = [started_us for _, started_us, *_ in kernel.taken]
+        # A turn is a node's handling of one event. Its ``step`` is negative before the first step.
         for turn in turns_of(kernel):
             if turn.step >= 0:
                 ends_us[turn.step] = max(ends_us[turn.step], turn.at_us)
@@ -67,9 +73,13 @@ class Beginning:
         model = model_of(self._scenario)
         allowed = allowed_moves(self._scenario, model, is_byzantine=bool(kernel.byzantine))
         moves = draw_moves(allowed, stream)
-        has_twin = any(it.boots for it in kernel.processes.values() if it.name != it.id)
-        # It must aim at an index that is still open, and keep a twin that is already running.
+        # A twin is the second copy of a Byzantine validator: it has the same id, but another name.
+        has_twin = any(
+            process.boots for process in kernel.processes.values() if process.name != process.id
+        )
+        # The adversary must aim at an undecided log index, and keep a twin that is already running.
         moves = replace(moves, index=len(kernel.log) + moves.index, twins=moves.twins or has_twin)
+        # Look up the messages that were under way at the moment, in this new run.
         names = Names(kernel)
         arrivals = []
         for at_us, step in self._under_way:

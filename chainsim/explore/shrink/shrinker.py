@@ -1,7 +1,10 @@
 """Shrinking: finds a smaller scenario that violates the same property in the same way.
 
-It simplifies the scenario greedily, pass by pass, until no pass finds anything smaller or its
-``Budget`` is spent. A scenario that is within the fault budget stays within it.
+It simplifies the scenario greedily until nothing smaller fails, or its ``Budget`` of work is spent.
+Each *pass* (``passes.py``) proposes candidates of one kind, such as those with fewer faults. A
+scenario that is within the *fault budget*, the number of Byzantine validators that the protocol
+tolerates, stays within it. A run of the protocol alone has a schedule of steps instead of faults,
+and is left to ``StepShrinker``.
 """
 
 from __future__ import annotations
@@ -78,7 +81,7 @@ class ShrinkStep(msgspec.Struct, frozen=True):
     used: float
     """The share of the budget that is spent."""
     steps: int = 0
-    """The length of its schedule, if it has one in the place of faults."""
+    """The number of steps in the scenario's schedule, if it has a schedule instead of faults."""
 
 
 OnProgress = Callable[[ShrinkStep], None]
@@ -102,23 +105,25 @@ def shrink(
     budget = Budget(limit_s, max_events)
     if scenario.schedule is not None:
         return _shrink_steps(scenario, check, budget, tell)
+    # The first run finds the failure. It also counts the messages, to limit later runs, and lets
+    # ``cuts`` see which faults had an effect.
     cuts, messages = None if run else Cuts(), [MIN_MESSAGES]
 
     def count(so_far: Progress) -> None:
         checkpoint()
         messages.append(so_far.messages)
 
-    judged = partial(run_scenario, further=judges_of(scenario, check), progress=count)
+    run_observed = partial(run_scenario, further=judges_of(scenario, check), progress=count)
     if cuts is not None:
-        judged = partial(judged, listen=cuts.listen)
+        run_observed = partial(run_observed, listen=cuts.listen)
     with grace():
-        outcome = (run or judged)(scenario)
+        outcome = (run or run_observed)(scenario)
     failure = outcome.failure(check)
     run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
     # A user's rule may rely on the scenario's business: a minimum balance breaks without any fault
     # once the payment that funds it is removed. That would be another failure.
-    is_users = failure.check in (scenario.expect.checks or ())
-    needs_faults = is_users and _holds_without_faults(scenario, failure, run)
+    is_users_check = failure.check in (scenario.expect.checks or ())
+    needs_faults = is_users_check and _holds_without_faults(scenario, failure, run)
 
     def keeps(candidate: Scenario, result: Outcome) -> bool:
         if not result.fails_like(failure):
@@ -218,6 +223,7 @@ class Shrinker:
     def minimise(self, cuts: Iterable[Scenario]) -> bool:
         """Simplify the failing scenario as far as possible; False if a limit came first."""
         try:
+            # ``any`` stops at the first cut that still fails.
             any(self._try_candidate(cut, "large cuts") for cut in cuts)
             self._try_candidate(spelt_out(self.scenario), "single transactions")
             while self.simplify(PASSES):
@@ -230,7 +236,7 @@ class Shrinker:
     def simplify(self, passes: Mapping[str, Pass]) -> bool:
         """Repeat ``passes`` until none applies; False if a limit came first."""
         try:
-            while sum(self._pass(name, each) for name, each in passes.items()):
+            while sum(self._pass(name, simpler) for name, simpler in passes.items()):
                 pass
         except Abandoned:
             return False
@@ -258,6 +264,7 @@ class Shrinker:
         return False
 
     def _try_candidate(self, candidate: Scenario, name: str) -> bool:
+        """Run a candidate of the pass ``name``, and adopt it if it still fails; True if it does."""
         if candidate == self.scenario:
             return False
         key = msgspec.msgpack.encode(candidate)

@@ -1,5 +1,8 @@
 """Puts the steps of a run into the order in which a paper would tell them: phase by phase.
 
+This makes a shrunk counterexample easier to read. A step is one event at one node, such as a
+delivery or a time-out. A *phase* is all messages with the same log index, round and kind.
+
 Steps at different nodes commute, unless one delivers what the other has sent. So they can be sorted
 without changing the run. Swapping two steps of one node may change it, and needs a replay.
 """
@@ -17,11 +20,13 @@ from scenarios.tables.schedule_spec import Deliver, Lie
 
 
 class StepOrder:
-    """The dependencies among a kernel's steps, which it names by their places."""
+    """The dependencies among the steps of a run. A step's *place* is its index in the run."""
 
     def __init__(self, kernel: Kernel) -> None:
         self._of_node: Final[dict[str, list[int]]] = {}
+        """Node -> the places of its steps."""
         self._causes: Final[list[list[int]]] = []
+        """For each step, the places of the earlier steps that sent or delivered what it uses."""
         self._ranks: Final[dict[int, int]] = {}
         """For each delivery, the place among all messages at which its phase began."""
         phases: dict[tuple[int, int, str], int] = {}
@@ -36,9 +41,10 @@ class StepOrder:
                 received.setdefault((process.id, argument), place)
                 self._ranks[place] = phases[argument.index, argument.round, argument.kind]
             elif kind is Lie:
-                true, changes, content = argument
-                used = [true, *(origin for _, origin in changes if isinstance(origin, Message))]
-                causes = [received.get((process.id, it), it.step) for it in used]
+                # A forged message alters a genuine one, and may copy parts of others.
+                genuine, changes, content = argument
+                used = [genuine, *(origin for _, origin in changes if isinstance(origin, Message))]
+                causes = [received.get((process.id, source), source.step) for source in used]
                 if content is not None:  # its signatures may come from any message, at either twin
                     causes += [at for (id_, _), at in received.items() if id_ == process.id]
             self._causes.append([cause for cause in causes if 0 <= cause < place])
@@ -59,7 +65,7 @@ class StepOrder:
     def swaps(self) -> Iterator[list[int]]:
         """Orders in which one node gets a message of an earlier phase before one of a later."""
         for node, places in self._of_node.items():
-            others = [each for name, each in self._of_node.items() if name != node]
+            others = [sequence for name, sequence in self._of_node.items() if name != node]
             deliveries = [place for place in places if place in self._ranks]
             for earlier, later in pairwise(deliveries):
                 if self._ranks[earlier] > self._ranks[later]:
@@ -69,7 +75,7 @@ class StepOrder:
                         yield order
 
     def _needs(self, sequences: Sequence[list[int]]) -> dict[int, list[int]]:
-        """The steps that must directly precede each, if the nodes have these sequences."""
+        """Map each step to those that must directly precede it, given each node's sequence."""
         needs = {place: list(causes) for place, causes in enumerate(self._causes)}
         for sequence in sequences:
             for earlier, later in pairwise(sequence):
@@ -84,6 +90,7 @@ class StepOrder:
             possible = list(TopologicalSorter(needs).static_order())
         except CycleError:
             return []
+        # Only deliveries have a rank; other steps start with a huge one, which sorts them last.
         # A step is due as soon as any step that needs it is.
         due = {place: self._ranks.get(place, 1 << 62) for place in possible}
         for place in reversed(possible):

@@ -1,7 +1,9 @@
-"""Shrinks a run of the protocol alone until no step can go.
+"""Shrinks a failing run of the protocol alone until none of its steps can be removed.
 
-``Shrinker`` starts a pass anew after each success, which suits a few faults. A schedule has
-hundreds of steps, so a pass here goes on from where it was.
+Such a run is defined by a *schedule*: a list of deliveries, time-outs and restarts. Each *pass*
+(``steps.py``) proposes simpler schedules of one kind. ``Shrinker``, which handles full scenarios,
+restarts a pass after each success. That suits a few faults, but a schedule has hundreds of steps,
+so a pass here goes on from where it was.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from scenarios.schema import Scenario
 from scenarios.tables.schedule_spec import Deliver
 
 MAX_ENDINGS: Final = 2
+"""The number of alternative endings that are tried (``endings.py``)."""
 MAX_SWAPS: Final = 60
 """Sorting ends after this many changes, because a swap may move the start of a phase."""
 
@@ -48,7 +51,8 @@ class StepShrinker:
     def minimise(self) -> bool:
         """Simplify the scenario as far as possible; False if a limit came first."""
         try:
-            # The failure may have come after the steps, which this run then lists too.
+            # The failure may come only while the network recovers after the last step. This run
+            # adds the steps of that recovery to the schedule.
             self.scenario = self._taken(self.scenario, recovers=True) or self.scenario
             self._simplify()
             self._sort()
@@ -64,12 +68,13 @@ class StepShrinker:
             pass
 
     def _end_healthily(self) -> None:
-        """A healthy ending has many needless steps, so only its shrunk form can be compared."""
+        """Try ending the run as a healthy network would, and keep the result if it is smaller."""
         best = self.scenario
         try:
             for ending in islice(healthy_endings(best), MAX_ENDINGS):
                 if taken := self._taken(ending):
                     self.scenario = taken
+                    # A healthy ending has many needless steps, so shrink it before comparing.
                     self._simplify()
                     best = min(best, self.scenario, key=_size)
         finally:
@@ -93,6 +98,7 @@ class StepShrinker:
         before = self.scenario
         refused = 0
         while True:
+            # The pass restarts after each success, so skip as many candidates as were refused.
             for candidate in islice(simpler(self.scenario), refused, None):
                 taken = self._taken(candidate)
                 self._tell(name)
@@ -104,7 +110,9 @@ class StepShrinker:
                 return self.scenario is not before
 
     def _taken(self, candidate: Scenario, *, recovers: bool = False) -> Scenario | None:
-        """The steps that a candidate takes up to the failure; None if it doesn't fail alike."""
+        """Run a candidate, and return it with only the steps that were taken up to the failure;
+        None if it is invalid or doesn't fail alike. With ``recovers``, a healthy network continues
+        the run."""
         checkpoint()
         if self._budget.left_s <= 0:
             raise Abandoned
@@ -135,7 +143,9 @@ def _size(scenario: Scenario) -> tuple[int, ...]:
         len(schedule.byzantine),
         len(scenario.validators),
         len(schedule.steps),
+        # Prefer early indexes and rounds, the first of equal messages, and genuine messages.
         sum(name.index + name.round + name.number + name.lie for name in names),
         sum(step.at is not None for step in schedule.steps),
+        # ``torn`` is how much of an unsynced write survives a crash.
         len(repr(schedule.steps)) + sum(getattr(step, "torn", 0) for step in schedule.steps),
     )

@@ -1,5 +1,9 @@
 """The passes that shrink the ``[schedule]`` of a run of the protocol alone.
 
+A schedule lists steps, such as deliveries, time-outs and restarts; a step's *place* is its index.
+Each pass yields simpler scenarios for ``StepShrinker`` to try. A Byzantine validator may forge
+messages (``Lie``), or run as two copies, of which the second is named with the suffix ``TWIN``.
+
 A replay skips impossible steps, and ``shrink`` then keeps only those that were taken. So removing
 one step also removes all that depended on it.
 """
@@ -35,7 +39,7 @@ def with_steps(scenario: Scenario, steps: Iterable[Step]) -> Scenario:
 def _without(scenario: Scenario, places: Iterable[int]) -> Scenario:
     gone = set(places)
     return with_steps(
-        scenario, (it for place, it in enumerate(steps_of(scenario)) if place not in gone)
+        scenario, (step for place, step in enumerate(steps_of(scenario)) if place not in gone)
     )
 
 
@@ -45,22 +49,24 @@ def without_byzantine(scenario: Scenario) -> Iterator[Scenario]:
     assert schedule is not None
     for id_ in schedule.byzantine:
         twin = id_ + TWIN
-        first_only = [it for it in schedule.steps if twin not in nodes_in(it)]
-        second = [it for it in schedule.steps if id_ not in nodes_in(it)]
+        first_only = [step for step in schedule.steps if twin not in nodes_in(step)]
+        second_only = [step for step in schedule.steps if id_ not in nodes_in(step)]
         for steps in (
             first_only,
-            _renamed(second, {twin: id_}),
+            _renamed(second_only, {twin: id_}),
             _renamed(schedule.steps, {twin: id_}),
         ):
-            honest = tuple(it for it in steps if not (needs_byzantine(it) and it.node == id_))
+            honest = tuple(
+                step for step in steps if not (needs_byzantine(step) and step.node == id_)
+            )
             others = tuple(other for other in schedule.byzantine if other != id_)
             yield replace(scenario, schedule=spec.Schedule(byzantine=others, steps=honest))
-            if any(twin in nodes_in(it) for it in schedule.steps):
+            if any(twin in nodes_in(step) for step in schedule.steps):
                 yield with_steps(scenario, steps)
 
 
 def without_times(scenario: Scenario) -> Iterator[Scenario]:
-    """Most protocols read no clock, and need only the order of the steps."""
+    """Drop the times of the steps. Most protocols read no clock, and need only the order."""
     yield with_steps(scenario, (replace(step, at=None) for step in steps_of(scenario)))
 
 
@@ -69,14 +75,14 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     if len(scenario.validators) == 1:
         return
     last = scenario.validators[-1].id
-    steps = (it for it in steps_of(scenario) if not {last, last + TWIN} & {*nodes_in(it)})
+    steps = (step for step in steps_of(scenario) if not {last, last + TWIN} & {*nodes_in(step)})
     smaller = replace(with_steps(scenario, steps), validators=scenario.validators[:-1])
     yield without_lost_leaders(smaller)
 
 
 def groups(scenario: Scenario) -> Iterator[list[int]]:
     """The places of steps that belong together, such as all polls. Large groups come first."""
-    found: dict[Hashable, list[int]] = {}
+    places_by_key: dict[Hashable, list[int]] = {}
     for place, step in enumerate(steps_of(scenario)):
         keys: list[Hashable] = [step.node, type(step)]
         if isinstance(step, spec.Deliver | spec.Lie):
@@ -86,8 +92,10 @@ def groups(scenario: Scenario) -> Iterator[list[int]]:
         elif isinstance(step, spec.Timer):
             keys.append((type(step), step.name))
         for key in keys:
-            found.setdefault(key, []).append(place)
-    yield from sorted((it for it in found.values() if len(it) > 1), key=len, reverse=True)
+            places_by_key.setdefault(key, []).append(place)
+    yield from sorted(
+        (places for places in places_by_key.values() if len(places) > 1), key=len, reverse=True
+    )
 
 
 def without_groups(scenario: Scenario) -> Iterator[Scenario]:
@@ -122,14 +130,18 @@ def fewer_rounds(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def _cut(steps: Sequence[Step], label: str, start: int, length: int) -> list[Step]:
-    """The steps without the stretch in which ``length`` values of a label, from ``start``, were
-    current. Tokens and boots stay, since later rounds need them."""
+    """Remove ``length`` rounds or indexes from ``start`` on, and renumber the later ones.
+
+    ``label`` is "round" or "index". Steps that boot a node or give it a value to propose stay,
+    since later rounds need them.
+    """
 
     def moved(name: MessageName) -> MessageName:
         value = getattr(name, label)
         return replace(name, **{label: value - length}) if value >= start + length else name
 
     kept = []
+    # Node -> the highest round or index that it has seen so far.
     current = dict.fromkeys((step.node for step in steps), -1)
     for step in steps:
         if isinstance(step, spec.Deliver | spec.Lie):
@@ -144,6 +156,7 @@ def _cut(steps: Sequence[Step], label: str, start: int, length: int) -> list[Ste
 
 
 def _rotated(scenario: Scenario, places: int) -> Scenario:
+    """Rename each validator to the one that comes ``places`` earlier in the list, cyclically."""
     assert scenario.schedule is not None
     ids = [validator.id for validator in scenario.validators]
     names = {id_: ids[place - places] for place, id_ in enumerate(ids)}
@@ -156,7 +169,7 @@ def _rotated(scenario: Scenario, places: int) -> Scenario:
 def _renamed(steps: Iterable[Step], nodes: dict[str, str]) -> list[Step]:
     renamed = []
     for old in steps:
-        step = _with_names(old, lambda it: replace(it, from_=nodes.get(it.from_, it.from_)))
+        step = _with_names(old, lambda name: replace(name, from_=nodes.get(name.from_, name.from_)))
         if isinstance(step, spec.Reset):
             step = replace(step, peer=nodes.get(step.peer, step.peer))
         renamed.append(replace(step, node=nodes.get(step.node, step.node)))
@@ -166,7 +179,11 @@ def _renamed(steps: Iterable[Step], nodes: dict[str, str]) -> list[Step]:
 def _with_names(step: Step, rename: Rename) -> Step:
     """The step with ``rename`` applied to each message that it refers to."""
     if isinstance(step, spec.Lie):
-        changes = (replace(it, like=rename(it.like)) if it.like else it for it in step.changes)
+        # A forged field may be copied from another message, which ``like`` names.
+        changes = (
+            replace(change, like=rename(change.like)) if change.like else change
+            for change in step.changes
+        )
         return replace(step, message=rename(step.message), changes=tuple(changes))
     return replace(step, message=rename(step.message)) if isinstance(step, spec.Deliver) else step
 

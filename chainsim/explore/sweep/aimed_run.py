@@ -1,4 +1,7 @@
-"""Runs ``aimed``, ``locks`` or ``stale``: shows each message to an ``Aimer``, and adds its faults.
+"""Runs one seed of the search strategies ``aimed``, ``locks`` and ``stale``.
+
+These strategies don't draw their faults in advance. An ``Aimer`` sees each message and decision
+during the run, and injects faults in reaction, such as a crash just after a vote.
 
 A run that doesn't pass within its duration is repeated from its scenario alone, with those faults.
 Only the outcome of that second run counts, so every reported failure replays.
@@ -29,6 +32,7 @@ class _Overtime(Exception):
 def run_aimed(job: Job, seed: int, scenario: Scenario, kind: type[Aimer] = Aimer) -> Outcome:
     """Run one seed in which an aimer of this ``kind`` injects faults in reaction to messages."""
     outcome, scenario = aim(job, scenario, kind)
+    # ``found`` lists the violations. An undecided run ended with open requests and no verdict.
     if outcome.undecided and not outcome.found and not outcome.digest:  # it was given up
         outcome = in_sweep(outcome, seed, scenario)
     elif outcome.found or outcome.undecided:
@@ -54,8 +58,10 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
             elif event == DECIDED and sequence is not None:
                 added = aimer.faults_for_decision(now_us, host.id, sequence)
             elif message and host.kind == "validator" and message.TYPE in types:
-                state = host.disk.has_unsynced, host is world.primary()
-                sending = Sending(now_us, host.id, message.fault_type, *message.slot(), *state)
+                unsynced_and_primary = host.disk.has_unsynced, host is world.primary()
+                sending = Sending(
+                    now_us, host.id, message.fault_type, *message.slot(), *unsynced_and_primary
+                )
                 added = aimer.faults_for(sending)
             faults.extend(added)
             return added

@@ -1,7 +1,9 @@
-"""Runs one attack of ``explore --worst``; in a long scenario, within a budget of events.
+"""Runs one attack of ``explore --worst``, which searches for the attack that does the most harm.
 
-There, an attack may rest between the steps (``business``). If a request waits in such a gap, the
-rest may have shortened its wait. So the run is repeated with an attack that bridges that gap.
+In a long scenario, a run has a budget of simulated events. To save events, the attack is confined
+to the times of the scenario's transactions (its *business*), and pauses in the gaps between them.
+If a request waits in such a gap, the pause may have shortened its wait. So the run is repeated with
+an attack that *bridges* that gap, which means that it goes on through it.
 """
 
 from __future__ import annotations
@@ -68,22 +70,25 @@ class MeteredRun:
 
 
 def run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run the job's base with an attack. If only a repetition exceeds the budget, the figure is
-    that of the last complete run."""
+    """Run a scenario with an attack, and repeat it until no request waits in a pause of the attack.
+
+    If only a repetition exceeds the budget, the measured harm is that of the last complete run.
+    """
     business = business_of(job.base)
-    if business is None:
+    if business is None:  # the scenario is short, so the attack never pauses
         return MeteredRun(job, seed, scenario).outcome
+    # A gap is identified by the time at which it starts.
     bridged_us: tuple[int, ...] = ()
     run = MeteredRun(job, seed, business.confined(scenario, bridged_us))
     while (effect := run.outcome.effect_if_passed) and not run.is_over_budget:
         effect = replace(effect, bridged_us=bridged_us)
-        further_us = tuple(sorted(business.gaps_during(run.waits()).difference(bridged_us)))
-        bridged_us += further_us
+        new_gaps_us = tuple(sorted(business.gaps_during(run.waits()).difference(bridged_us)))
+        bridged_us += new_gaps_us
         longer = business.confined(scenario, bridged_us)
         if longer == run.scenario:
             return replace(run.outcome, effect=effect)
         complete, run = run.outcome, MeteredRun(job, seed, longer)
         if run.is_over_budget and not run.outcome.found:
-            effect = replace(effect, over_budget=True, unbridged_us=further_us)
+            effect = replace(effect, over_budget=True, unbridged_us=new_gaps_us)
             return replace(complete, effect=effect)
     return run.outcome

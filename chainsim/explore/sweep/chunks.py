@@ -1,6 +1,8 @@
-"""Runs a chunk of consecutive seeds in a worker and aggregates their outcomes.
+"""Runs a *chunk* of consecutive seeds in a worker and aggregates their outcomes.
 
-The result doesn't depend on which worker runs the chunk, or when.
+A sweep (``chainsim explore``) runs one scenario under many seeds, a chunk at a time. Its *journal*
+saves each finished chunk, so that the sweep can be resumed. The result doesn't depend on which
+worker runs the chunk, or when.
 """
 
 from __future__ import annotations
@@ -72,20 +74,25 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     undecided_scenarios: dict[int, str] = {}
     """The TOML of each undecided run, if its seed alone doesn't determine it."""
     ledger_runs: int = 0
+    """The number of runs on a ledger alone, without network and consensus."""
     transactions: int = 0
     """The number of transactions in the runs on a ledger alone."""
     effects: tuple[Effect | None, ...] = ()
     """For a job with a goal: the figure of each run; None if it failed."""
     stage_runs: int = 0
+    """The number of runs whose faults come in stages (``stage_search.py``)."""
     aimed_runs: int = 0
+    """The number of runs whose faults were injected in reaction to messages."""
     strategies: dict[str, int] = {}
     """The number of seeds in which each strategy ran; empty in journals up to release 0.5.0."""
     schedules: int = 0
+    """The number of runs of the protocol alone, without ledger and clients."""
     schedule_events: int = 0
     reach: Reach = Reach()
-    """Empty in journals up to release 0.9.0."""
+    """How far the runs exercised a user's protocol; empty in journals up to release 0.9.0."""
     determinism_gap: str | None = None
-    """Why no new process repeated a run of the protocol; empty if one did, None if none tried."""
+    """The reason why a user's protocol couldn't be checked for determinism in a new process; empty
+    if it was checked, and None if that wasn't tried."""
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -108,6 +115,8 @@ def run_chunk(
     is after ``limit_s``.
     """
     start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
+    # Some strategies record which lines of a user's protocol ran. ``planted`` installs the job's
+    # mutant, a deliberate bug, if it has one.
     node_lines = NodeLines()
     lists_lines = STRATEGIES[job.strategy].lists_lines
     watch = node_lines.watch(job.base.consensus.protocol) if lists_lines else nullcontext()
@@ -126,32 +135,32 @@ def run_chunk(
         first=first,
         runs=len(outcomes),
         failures=len(failures),
-        outcomes=tuple(msgspec.structs.replace(each, states=()) for each in failures),
+        outcomes=tuple(msgspec.structs.replace(failure, states=()) for failure in failures),
         failing=tuple(outcome.seed for outcome in failures),
         digest=sha256(lines.encode()).hexdigest(),
         coverage=dict(Counter(name for outcome in outcomes for name in outcome.coverage)),
         deliveries=sum(outcome.deliveries for outcome in outcomes),
-        deliveries_by_bucket=dict(Counter(each.deliveries // BUCKET * BUCKET for each in outcomes)),
+        deliveries_by_bucket=dict(Counter(run.deliveries // BUCKET * BUCKET for run in outcomes)),
         busy_ns=busy_ns,
         states=_new_states(outcomes),
         digests=tuple(outcome.digest for outcome in outcomes) if job.digests or count == 1 else (),
-        late=tuple(each.seed for each in outcomes if any(found.is_late for found in each.found)),
-        undecided=tuple(each.seed for each in outcomes if each.undecided),
-        unjudged=dict(Counter(kind for each in outcomes for kind in each.unjudged)),
+        late=tuple(run.seed for run in outcomes if any(found.is_late for found in run.found)),
+        undecided=tuple(run.seed for run in outcomes if run.undecided),
+        unjudged=dict(Counter(kind for run in outcomes for kind in run.unjudged)),
         undecided_scenarios={
-            it.seed: it.scenario for it in outcomes if it.undecided and it.scenario
+            run.seed: run.scenario for run in outcomes if run.undecided and run.scenario
         },
-        ledger_runs=sum(each.ledger_runs for each in outcomes),
-        aimed_runs=sum(each.aimed_runs for each in outcomes),
+        ledger_runs=sum(run.ledger_runs for run in outcomes),
+        aimed_runs=sum(run.aimed_runs for run in outcomes),
         strategies=dict(
-            Counter(name for it in outcomes for name in it.strategies or (job.strategy,))
+            Counter(name for run in outcomes for name in run.strategies or (job.strategy,))
         ),
-        stage_runs=sum(each.stage_runs for each in outcomes),
-        schedules=sum(each.schedules for each in outcomes),
-        schedule_events=sum(each.schedule_events for each in outcomes),
-        reach=sum((each.reach for each in outcomes), Reach()).with_lines(node_lines, len(outcomes)),
-        transactions=sum(each.transactions for each in outcomes),
-        effects=tuple(each.effect_if_passed for each in outcomes if job.goal),
+        stage_runs=sum(run.stage_runs for run in outcomes),
+        schedules=sum(run.schedules for run in outcomes),
+        schedule_events=sum(run.schedule_events for run in outcomes),
+        reach=sum((run.reach for run in outcomes), Reach()).with_lines(node_lines, len(outcomes)),
+        transactions=sum(run.transactions for run in outcomes),
+        effects=tuple(run.effect_if_passed for run in outcomes if job.goal),
         determinism_gap=DETERMINISM_GAPS.get(job.base.consensus.protocol),
     )
 
@@ -166,7 +175,7 @@ def _run(
         scenario = proposed[seed - first] if proposed else scenario_of(job, seed)
         outcome = STRATEGIES[job.strategy].run(job, seed, scenario)
         if job.counted(outcome).found and not outcome.scenario:
-            # A later release may draw other faults for the seed.
+            # Keep the whole scenario, because a later release may draw other faults for the seed.
             outcome = in_sweep(outcome, seed, scenario)
         if seed in earlier_failures:
             outcome = rejudged(job, earlier_failures[seed], outcome)

@@ -1,7 +1,7 @@
-"""Sweeps on several machines, with a dask.distributed cluster as the executor.
+"""Spreads the seeds of ``chainsim explore`` over several machines, with dask.distributed.
 
-The scheduler of the cluster hands chunks to workers, and again to others if a worker dies.
-``cluster_code`` says which workers may take part.
+The scheduler of the cluster hands chunks of seeds to workers, and again to others if a worker dies.
+Only workers with the same code as this process may take part (``cluster_code.py``).
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from chainsim.explore.sweep.cluster_code import Code, admitted, fingerprint, joi
 from chainsim.explore.sweep.cluster_workers import ClusterWorkers, start_line
 
 PREFIX: Final = "dask:"
+"""The start of a value of ``--executor`` that names a cluster."""
 CONNECT_S: Final = 10
 CLOSE_S: Final = 2
 
@@ -58,6 +59,7 @@ def dask_executor(
 def _first_workers(
     client: Any, address: str, code: Code, say: Callable[[str], None]
 ) -> frozenset[str]:
+    """Return the addresses of the usable workers. Raises ``NoCluster`` if there are none."""
     try:
         workers, refused = admitted(client, client.nthreads(), code)
     except OSError as error:

@@ -1,4 +1,9 @@
-"""Makes sure that a cluster worker runs the same code as this process: chainsim and protocols."""
+"""Makes sure that a cluster worker runs the same code as this process: chainsim and protocols.
+
+``chainsim explore`` can run its seeds on a dask cluster, where other code would give other results.
+So both sides compare *fingerprints*, which are hashes of the source files. They do so when a worker
+joins (``admitted``), and again before each task (``call_verified``).
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ class Code(NamedTuple):
     protocols: tuple[str, ...]
     """The names of the user's protocols, behaviours and checks."""
     modules: Fingerprint
-    """The ``joint_fingerprint`` of these."""
+    """The fingerprint of each module that the user's code consists of."""
 
 
 @cache
@@ -57,11 +62,12 @@ def admitted(
     client: Any, threads: Mapping[str, int], code: Code
 ) -> tuple[frozenset[str], dict[str, str]]:
     """Return the dask workers with one thread and identical code, and why each other is refused."""
-    # A mutant patches all threads of a process, and threads don't speed up Python.
+    # A mutant (a deliberate bug) patches all threads of a process, and threads don't speed up
+    # Python.
     refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
     asked = [worker for worker in threads if worker not in refused]
     answers = client.run(_objection, code, workers=asked, on_error="return") if asked else {}
-    good = []
+    accepted = []
     for worker, answer in answers.items():
         if isinstance(answer, OSError):
             continue  # gone again
@@ -71,13 +77,14 @@ def admitted(
         elif answer:
             refused[worker] = answer
         else:
-            good.append(worker)
-    return frozenset(good), refused
+            accepted.append(worker)
+    return frozenset(accepted), refused
 
 
 def _objection(code: Code) -> str:
     """On a worker, say why it can't run ``code``; empty if it can."""
     if code.protocols and fingerprint() == code.chainsim:
+        # The worker itself must not import the user's code, or it would keep that version for good.
         objection: str = in_new_process(_difference, code)
         return objection
     return _difference(code)
@@ -88,20 +95,20 @@ def _difference(code: Code) -> str:
     if fingerprint() != code.chainsim:
         return "has another version of chainsim: its runs would differ"
     try:
-        own = _fingerprint_at_import(code.protocols)
+        local = _fingerprint_at_import(code.protocols)
     except ConfigurationError as error:
         return f"{error} (put the module on the worker's PYTHONPATH)"
-    for name in sorted(own | code.modules):
-        if own.get(name) == UNKNOWN:
+    for name in sorted(local | code.modules):
+        if local.get(name) == UNKNOWN:
             return f"can't compare the module {name}, which has no readable file"
-        if own.get(name) != code.modules.get(name):
+        if local.get(name) != code.modules.get(name):
             return f"has another version of the module {name}: its runs would differ"
     return ""
 
 
 @cache
 def _fingerprint_at_import(protocols: tuple[str, ...]) -> Fingerprint:
-    """A process keeps running what it has imported, whatever becomes of the files."""
+    """Fingerprint the protocols once per process, which keeps running what it first imported."""
     return joint_fingerprint(protocols)
 
 

@@ -1,8 +1,9 @@
-"""Runs a user's protocol for a cluster worker, in a process of its own.
+"""Runs a user's protocol for a dask worker, in a child process.
 
-A worker outlives many sweeps, and Python would keep running the module that it imported first. So
+A worker outlives many searches, and Python would keep running the module that it imported first. So
 the worker never imports a user's protocol, and starts a new process whenever the code differs. That
-process also runs the seeds in its main thread, where an endless handler can be ended.
+process also runs the seeds in its main thread, where a signal can end a handler that loops forever.
+``WithoutMain`` keeps the child from executing the parent's ``__main__`` module.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ def in_process_for(
     try:
         future = WithoutMain(process).submit(fn, *args)
         while not wait([future], POLL_S).done:
-            checkpoint()
+            checkpoint()  # raises if the task was cancelled
     except BaseException:  # the call was cancelled, and only the end of its process stops it
         _end(executors)
         raise

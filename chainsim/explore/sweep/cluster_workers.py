@@ -1,7 +1,8 @@
-"""An executor that uses only the cluster workers whose source code matches this process.
+"""An executor that uses only the dask workers whose source code matches this process.
 
-Workers that join during a sweep are verified first, and chunks of lost workers are resubmitted. If
-all workers or the scheduler are lost, pending chunks fail with ``BrokenExecutor``.
+``chainsim explore`` submits chunks of seeds to it. Workers that join later are verified first, and
+the chunks of lost workers are resubmitted. If all workers or the scheduler are lost, pending chunks
+fail with ``BrokenExecutor``.
 """
 
 from __future__ import annotations
@@ -58,7 +59,9 @@ class ClusterWorkers(Executor):
         self._workers = workers
         self._refused: set[str] = set()
         self._calls: dict[Future[Any], _Call] = {}
+        """The future that ``submit`` returned -> its current attempt on the cluster."""
         self._broken = ""
+        """The reason why the cluster is unusable; empty while it works."""
         self._lock: Final = RLock()
         self._end: Final = Event()
         self._watch: Final = Thread(target=self._monitor, name="cluster-workers", daemon=True)
@@ -93,6 +96,7 @@ class ClusterWorkers(Executor):
         remote.add_done_callback(lambda done: self._done(future, done))
 
     def _done(self, future: Future[Any], remote: Future[Any]) -> None:
+        """Pass the result of the cluster's future on to the one that ``submit`` returned."""
         with self._lock:
             call = self._calls.get(future)
             if call is None or call.remote is not remote:
@@ -135,6 +139,7 @@ class ClusterWorkers(Executor):
         return f"the scheduler at {self._address} is gone"
 
     def _monitor(self) -> None:
+        """Poll the list of workers in a thread, until shutdown or the loss of the cluster."""
         seen_ns = wall_clock.now_ns()
         while not self._end.wait(POLL_S) and not self._broken:
             try:
@@ -151,14 +156,16 @@ class ClusterWorkers(Executor):
                 self._fail_all(f"no workers{others} are left; {start_line(self._address)}")
 
     def _update_workers(self, remote: Mapping[str, int]) -> None:
+        """Verify new workers, and resubmit the calls whose workers are all gone. ``remote`` maps
+        each worker to its threads."""
         known = self._workers | self._refused
         late = {worker: threads for worker, threads in remote.items() if worker not in known}
-        more, refused = admitted(self._client, late, self._code)
+        newly_admitted, refused = admitted(self._client, late, self._code)
         for worker, why in refused.items():
             self._say(f"Worker {worker} came late and gets no seeds: it {why}.")
         self._refused = (self._refused | refused.keys()) & remote.keys()
         with self._lock:
-            self._workers = (self._workers & remote.keys()) | more
+            self._workers = (self._workers & remote.keys()) | newly_admitted
             if not self._workers:
                 return
             lost = [f for f, call in self._calls.items() if not call.workers & self._workers]

@@ -1,4 +1,8 @@
-"""Counts the events of a sweep, so that it can report what never happened."""
+"""Records what happened in each run of ``chainsim explore``, to report what never happened.
+
+Each kind of event has a *coverage name*, such as ``view-change``, ``fault:crash`` or ``tx:BID``.
+The classes here collect these names from the records of a run's trace.
+"""
 
 from __future__ import annotations
 
@@ -44,12 +48,12 @@ WANTED: Final = (
 )
 """Events that every sweep should contain, besides each kind of fault that it may draw."""
 OWN_CHECK: Final = "check:"
-"""The prefix of a user's check that reached a verdict."""
+"""The prefix of the coverage name of a user's check that reached a verdict."""
 MUTABLE: Final = "mutable:"
 IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
 ATTACK: Final = "attack:"
-"""Prefix of a Byzantine behaviour that did what it is named for."""
+"""The prefix for a Byzantine behaviour that really carried out its attack."""
 OPTION: Final = "option:"
 """Prefix of an option of QBFT that differed from its default."""
 
@@ -67,6 +71,7 @@ class Coverage:
         self._events: Final = Events()
         for kind in (Reached, Executed, TimerExpired, NodeChanged, FaultChanged, Accused):
             recorder.subscribe(kind, self._on_record)
+        # The behaviour ``ALTER`` changes fields in the messages (packets) of a user's protocol.
         if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
             recorder.subscribe(Sent, self._on_packet, (Packet.TYPE,))
         behaviours = enumerate(getattr(fault, "behaviour", "") for fault in scenario.faults)
@@ -109,8 +114,8 @@ def changed_options(scenario: Scenario) -> Iterator[str]:
 
 def own_verdicts(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
     """The coverage names of the user's own checks among those that reached a verdict."""
-    own = scenario.expect.checks or ()
-    return tuple(OWN_CHECK + check.name for check in judged if check.name in own)
+    users_checks = scenario.expect.checks or ()
+    return tuple(OWN_CHECK + check.name for check in judged if check.name in users_checks)
 
 
 class Transactions:
@@ -123,6 +128,7 @@ class Transactions:
 
     def on_executed(self, record: Executed) -> None:
         block = record.block
+        # Every validator reports each block, so read it only the first time.
         if block is None or record.sequence <= self._height:
             return
         self._height = record.sequence
@@ -134,12 +140,15 @@ class Transactions:
                 self._add(f"field:{transaction.type}.", transaction.body)
 
     def _add(self, prefix: str, value: msgspec.Struct) -> None:
+        """Note each optional field that is set in ``value`` or in the structs nested in it."""
         for name, default, inner in _fields(type(value)):
-            found = getattr(value, name)
-            if found != default:
+            content = getattr(value, name)
+            if content != default:
                 if default is not msgspec.NODEFAULT:
                     self.seen.add(prefix + name)
-                for item in (found if isinstance(found, tuple) else (found,)) if inner else ():
+                for item in (
+                    (content if isinstance(content, tuple) else (content,)) if inner else ()
+                ):
                     self._add(f"{prefix}{name}.", item)
 
 
@@ -159,16 +168,17 @@ def optional_fields(kind: str = "") -> Iterator[str]:
 @cache
 def _fields(cls: type) -> tuple[tuple[str, object, type | None], ...]:
     """List (name, default, nested struct type) for each optional or nested field of ``cls``."""
-    found = []
+    fields = []
     for field in msgspec.structs.fields(cls):
         inner = None if field.name == "body" else _struct_in(inspect.type_info(field.type))
         default = field.default if field.default_factory is msgspec.NODEFAULT else ()
         if inner or default is not msgspec.NODEFAULT:
-            found.append((field.name, default, inner))
-    return tuple(found)
+            fields.append((field.name, default, inner))
+    return tuple(fields)
 
 
 def _struct_in(type_: inspect.Type) -> type | None:
+    """The struct class in a type such as ``X``, ``X | None`` or ``tuple[X, ...]``, if any."""
     match type_:
         case inspect.StructType():
             return type_.cls

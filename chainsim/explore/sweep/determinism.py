@@ -1,8 +1,9 @@
-"""Runs every seed twice, in two places, to find code that isn't deterministic.
+"""Runs every seed twice (``explore --twice``), to find code that isn't deterministic.
 
-The second time, the seeds of a chunk run in reverse order, in another process and with another
-PYTHONHASHSEED, unless the protocol may rely on a fixed one. So results differ if they depend on the
-order of a set, an earlier run, a clock or an address.
+Seeds are run in batches (``Chunk``), and each run yields a digest, the hash of its trace. The
+second time, the seeds of a batch run in reverse order, in another process and with another
+PYTHONHASHSEED, unless the protocol may rely on a fixed one. So the digests differ if a run depends
+on the order of a set, an earlier run, a clock or an address.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ class Twice(Executor):
         once = msgspec.structs.replace(job, digests=True)
         # The repeat has the same checks, because a seed's runs end with the first that fails one.
         again = msgspec.structs.replace(once, backwards=True, stop_on_failure=False)
-        # Submit the repeat first, because the first executor may block (``Here``).
+        # Submit the repeat first, because an in-process first executor blocks in ``submit``.
         second = self._second.submit(fn, again, *rest, **kwargs)
         return _Both(self._first.submit(fn, once, *rest, **kwargs), second)
 
@@ -82,12 +83,12 @@ class _Both(Future[Any]):
 def compared(first: Chunk, second: Chunk) -> Chunk:
     """Return the first of two runs of the same seeds, failing the seeds whose digests differ."""
     pairs = zip(first.digests, second.digests, strict=False)
-    odd = [seed for seed, (one, other) in enumerate(pairs, first.first) if one != other]
-    if not odd:
+    differing = [seed for seed, (one, other) in enumerate(pairs, first.first) if one != other]
+    if not differing:
         return first
-    failing = sorted({*first.failing, *odd})
+    failing = sorted({*first.failing, *differing})
     known = {outcome.seed: outcome for outcome in first.outcomes}
-    for seed in odd:
+    for seed in differing:
         outcome = known.get(seed, Outcome(seed=seed, found=()))
         found = (Found(CHECK, "error", DETAIL), *outcome.found)
         known[seed] = msgspec.structs.replace(outcome, found=found)

@@ -1,4 +1,8 @@
-"""The metric that ``explore --worst`` optimises, and its value in one run."""
+"""The goal of ``explore --worst``, and the effect of one attack on it.
+
+That search looks for the attack by Byzantine validators that makes one figure of a run worst, such
+as its latency. A ``Goal`` names the figure, and an ``Effect`` holds its value in one run.
+"""
 
 from __future__ import annotations
 
@@ -28,25 +32,28 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     leader: str = ""
     """The leader halfway through the run."""
     escaped: dict[str, int] = {}
-    """``value_escaped`` by asset, the home currency first; empty if nothing is known to escape."""
+    """Asset -> the value that settled although an authority's order, such as a freeze, would have
+    stopped it without the attack. The home currency comes first."""
     escaped_text: str = ""
     """The escaped value as it is printed."""
     over_budget: bool = False
     """Whether a run exceeded its budget of events. A ``value`` is then that of a shorter attack."""
     bridged_us: tuple[int, ...] = ()
-    """The starts of the gaps in the business in which a request waited, so the attack went on."""
+    """The starts of the gaps between transactions through which the attack went on, because a
+    request waited in them. In a long scenario, an attack pauses in all other gaps."""
     unbridged_us: tuple[int, ...] = ()
-    """The starts of further such gaps, for which the budget did not suffice."""
+    """The starts of the gaps in which a request waited, but the budget didn't allow attacking."""
 
 
 class Goal(msgspec.Struct, frozen=True):
     """The target of a search for the worst attack: a metric, and limits on the attackers."""
 
     metric: str
-    """A figure's name. One of money may end in ``:ASSET``; otherwise it is in the home currency."""
+    """A figure's name. A figure of money is in the home currency, unless ``:ASSET`` follows."""
     attackers: int | tuple[str, ...] = 1
     """The number of validators that attack, or their ids."""
     no_evidence: bool = False
+    """Whether the attack must leave no evidence against the attackers."""
 
     @property
     def lowest(self) -> bool:

@@ -1,6 +1,8 @@
-"""Executors for chunks of seeds: in-process, a process pool, or a cluster.
+"""Opens the executor that runs the seeds of a search: this process, a process pool, or a cluster.
 
-A sweep takes any ``concurrent.futures.Executor``; these are those that the command line offers.
+The search takes any ``concurrent.futures.Executor``. ``workers`` chooses one from the options
+``--jobs``, ``--executor`` and ``--twice``. *Drawn* behaviours are the Byzantine behaviours that the
+search may pick at random; like protocols, they may be the user's own code.
 """
 
 from __future__ import annotations
@@ -29,8 +31,8 @@ from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, code_in
 
 OnFallback = Callable[[str], None] | None
-"""Gets the note that local workers can't start, so that the work stays in this process. With None,
-as for a number of jobs that the user chose, that is an error."""
+"""A callback for the note that local workers can't start, so that the work stays in this process.
+If it is None, as when the user chose the number of jobs, that failure is an error."""
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")
 """PYTHONHASHSEED for the first and second run; fixed so that failures are reproducible."""
@@ -119,7 +121,7 @@ def _default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
 
 
 def _for_cluster(code: UsersCode) -> tuple[str, ...]:
-    """The names in ``code``. Raises ``Refused`` if a cluster can't run one."""
+    """The sorted names of the user's classes. Raises ``Refused`` if a cluster can't run one."""
     for name, kind in code.items():
         if command_of(name) is not None:
             raise Refused("--executor doesn't work with an external protocol; use --jobs")

@@ -1,6 +1,7 @@
-"""Groups the failures of a sweep, so that each bug is reported once.
+"""Groups the failures of a sweep (one scenario under many seeds), to report each bug once.
 
-Runs are grouped by their worst violation, and exceptions by their type and line.
+Runs are grouped by their worst violation, and exceptions by their type and line. A ``Group`` keeps
+the details of its first failure only. ``Node`` is the base class of users' own protocols.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The interface of searches that choose each run from the results of earlier ones."""
+"""The interface of guided searches, which choose each run from the results of earlier ones.
+
+For example, the search for the worst attack varies the attacks that have done the most harm so far.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from typing import Protocol, TypeVar
 from scenarios.schema import Scenario
 
 Seen_contra = TypeVar("Seen_contra", contravariant=True)
+"""What a search learns from one run, such as the protocol states that it reached."""
 
 
 class Feedback(Protocol[Seen_contra]):

@@ -1,4 +1,7 @@
-"""The job of a sweep: everything that a worker needs in order to run a seed."""
+"""The job of a sweep: everything that a worker needs in order to run a seed.
+
+A sweep (``chainsim explore``) runs one *base* scenario under many seeds, each with its own faults.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +19,12 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
 
     base: Scenario
     strategy: str
-    """A key of ``strategies.STRATEGIES``."""
+    """The method that chooses each seed's faults; a key of ``strategies.STRATEGIES``."""
     model: FaultModel
+    """The kinds and numbers of faults that may be drawn."""
     stop_on_failure: bool = False
     mutant: Planted | None = None
+    """A deliberate bug to install, in order to test the search itself."""
     origin: int = 0
     """The first seed of the sweep, if its strategy learns from earlier seeds."""
     digests: bool = False
@@ -33,9 +38,9 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     goal: Goal | None = None
     """The figure to make worst, in a search for the worst attack."""
     max_events: int | None = None
-    """The budget of each run in such a search, which derives it from the run without an attack."""
+    """The limit on simulated events in each run of a search for the worst attack."""
 
     def counted(self, outcome: Outcome) -> Outcome:
         """Drop missed ``expect.within`` deadlines from an outcome, unless ``fail_late`` is set."""
-        found = tuple(each for each in outcome.found if self.fail_late or not each.is_late)
+        found = tuple(failure for failure in outcome.found if self.fail_late or not failure.is_late)
         return msgspec.structs.replace(outcome, found=found)

@@ -1,8 +1,11 @@
 """The journal of a sweep: a header and one line for each finished chunk, append-only.
 
-A sweep that starts again uses no saved result, but keeps them until a new one contradicts them.
-When a resumed sweep drops the saved results, their failures move into the new header. So a failure
-stays in the journal until a later line has judged its seed again.
+A sweep (``chainsim explore``) runs one *base* scenario under many seeds, in *chunks* of consecutive
+seeds. With ``--resume``, it skips the chunks that its journal has.
+
+Without ``--resume``, it uses no saved result, but keeps them until a new one contradicts them. When
+a resumed sweep drops the saved results, their failures move into the new header. So a failure stays
+in the journal until a later line has judged its seed again.
 """
 
 from __future__ import annotations
@@ -43,6 +46,7 @@ _HASHED_NAMES: Final = {
     "slow_network": "slow",
     "steady_traffic": "steady",
 }
+"""A field of ``FaultModel`` -> its name in release 0.1.0, under which it is hashed."""
 
 
 class WrongJournal(Refused):
@@ -80,12 +84,15 @@ def hashed(model: FaultModel) -> dict[str, object]:
     field names of release 0.1.0 and omits unset fields, so that old journals still match."""
     values = msgspec.structs.asdict(model)
     del values["policies"]  # they are no faults, and stored journals were hashed without them
-    return {_HASHED_NAMES.get(name, name): it for name, it in values.items() if it is not None}
+    return {
+        _HASHED_NAMES.get(name, name): value for name, value in values.items() if value is not None
+    }
 
 
 def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
     parts = [base_text(job.base), job.strategy, hashed(job.model), job.stop_on_failure, job.mutant]
+    # The other settings count only if they are set, so that older journals keep their digests.
     if STRATEGIES[job.strategy].feedback and not job.goal:
         parts.append(job.origin)
     if job.digests:
@@ -125,8 +132,9 @@ class Journal:
         self._job: Final = job
         self._resumes: Final = resume
         self._done: dict[tuple[int, int], Chunk] = {}
+        """(first seed, number of seeds) -> the saved result of that chunk."""
         self._failures: Final[dict[int, Outcome]] = {}
-        """By seed: the saved failures, if the sweep is resumed."""
+        """Seed -> its saved failure; filled only if the sweep is resumed."""
         try:
             self._file: Final = JournalFile(folder)
             saved = self._file.header(Header)
@@ -182,8 +190,11 @@ class Journal:
                 )
 
     def _has_passed(self, seed: int) -> bool:
+        """Whether a saved chunk says that this seed ran without a failure."""
         saved = self._done.values()
-        return any(0 <= seed - it.first < it.runs and seed not in it.failing for it in saved)
+        return any(
+            0 <= seed - chunk.first < chunk.runs and seed not in chunk.failing for chunk in saved
+        )
 
     def close(self) -> None:
         self._file.close()
@@ -200,6 +211,7 @@ class Journal:
         return saved.program in ("", self._header.program)  # an earlier release recorded no more
 
     def _read(self, header: Header | None) -> None:
+        """Load the saved chunks and failures, as far as they are still valid for this sweep."""
         if header is None:
             raise WrongJournal(f"{self.path} isn't the journal of a sweep")
         self.version = header.version
@@ -250,7 +262,8 @@ def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool =
     """Return ``job`` as the sweep to resume ran it: perhaps without its optional checks, or with
     the sizes of an earlier release. The flags say which of the two the user has left open."""
     former = replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
-    # Some shipped scenarios lacked the comparison up to 0.7.0. Only a search for a goal reads it.
+    # Some shipped scenarios lacked ``expect.beside`` (what a run is compared with) up to 0.7.0.
+    # Only a search for a goal reads it.
     expect = replace(job.base.expect, beside=None)
     uncompared = job.base if job.goal else replace(job.base, expect=expect)
     candidates = (
@@ -259,7 +272,9 @@ def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool =
         for model in (job.model, former if any_sizes else job.model)
         for further in (job.further, () if any_checks else job.further)
     )
-    return next((it for it in candidates if (folder_of(runs, it) / NAME).exists()), job)
+    return next(
+        (candidate for candidate in candidates if (folder_of(runs, candidate) / NAME).exists()), job
+    )
 
 
 def folder_of(runs: Path, job: Job) -> Path:
@@ -269,8 +284,8 @@ def folder_of(runs: Path, job: Job) -> Path:
 
 def namesakes(runs: Path, job: Job) -> list[Path]:
     """The folders of other sweeps with the same strategy and name of the base."""
-    own = folder_of(runs, job)
-    return sorted(it for it in runs.glob(f"{_stem(job)}-{'?' * 8}") if it != own)
+    own_folder = folder_of(runs, job)
+    return sorted(folder for folder in runs.glob(f"{_stem(job)}-{'?' * 8}") if folder != own_folder)
 
 
 def _stem(job: Job) -> str:

@@ -1,7 +1,8 @@
-"""The file in which a sweep or a stress test keeps its finished work: a header, then JSON lines.
+"""The file in which a long search records its finished work, so that it can be resumed.
 
-The file only grows, and each line is flushed at once. A process that is killed can therefore tear
-only its last line, which is ignored, so that this work is done again.
+It has a header and then one entry per line, all as JSON. Each line is appended and flushed at once.
+A process that is killed can therefore leave only its last line incomplete. That line is ignored, so
+its work is done again.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class JournalFile:
         self.append(header)
 
     def resume(self) -> None:
-        """End a torn line, so that it doesn't spoil the next one."""
+        """Write a newline, so that an incomplete last line doesn't spoil the next one."""
         self._write(b"")
 
     def append(self, entry: msgspec.Struct) -> None:

@@ -1,5 +1,9 @@
 """Runs a scenario's transactions straight on a ledger, under the checks of money and execution.
 
+``chainsim explore`` adds such runs to its seeds. They have no network and no consensus, so they
+test the ledger much faster. A *probed* run inserts random transactions into a market's own. An
+*obstructed* run changes the conditions of a deal between its steps.
+
 The run plays every client and a Byzantine leader: it also orders requests that no honest client
 sends. In some seeds, one validator also signs conflicting messages. Random choices are seeded by
 their block's time, so they stay the same when shrinking removes other blocks.
@@ -58,11 +62,12 @@ CHECKS: Final = (ExactlyOnce.name, *(check.name for check in RANKS if check.kind
 MAX_SKIP: Final = 3
 """The largest gap that a client leaves in its request numbers, in request windows."""
 COMPARE_EVERY: Final = 4
-"""After this many blocks, a run with probes compares the ledger's entries with the audit's."""
+"""A probed or obstructed run compares the ledger's entries with the checks' own bookkeeping at
+intervals of this many blocks."""
 
 
 class Disturbance(StrEnum):
-    """A draw of a run that its script doesn't show."""
+    """A kind of random event in a run that its list of transactions doesn't show."""
 
     SNAPSHOTS = "the installation of a snapshot between two blocks"
     IRREGULAR = "a request that no honest client sends"
@@ -92,6 +97,7 @@ MARKET_RUNS: Final = (run_probed, run_obstructed)
 
 
 def _scripted(scenario: Scenario, blocks: Callable[[_Run], Blocks]) -> Outcome:
+    """Run the blocks; if they fail, attach a scenario that lists every transaction sent."""
     sent: list[Submission] = []
     outcome = _judged(scenario, "", lambda run: run.recorded(blocks(run), sent))
     toml = resolved_toml(as_script(scenario, sent)) if outcome.found else ""
@@ -105,6 +111,7 @@ def run_on_ledger(scenario: Scenario, *, without: str = "") -> Outcome:
 
 
 def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) -> Outcome:
+    """Execute the blocks under the checks, with the disturbance ``without`` switched off."""
     outcome = Outcome(
         seed=scenario.seed, found=(), unjudged=("liveness",), ledger_runs=1, ledger_only=True
     )
@@ -112,15 +119,19 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
     try:
         with watchdog(lambda: run and run.ledger.height):
             run = _Run(scenario, without)
-            found = run.execute(blocks(run))
+            violations = run.execute(blocks(run))
     except Exception as error:
         before = () if run is None else unexpected(scenario, run.suite.so_far())
         return replace(outcome, found=(broken(error, scenario), *before))
-    judged = (it for it in run.suite.checks if isinstance(it, UsersCheck) and not it.unjudged())
+    judged = (
+        check
+        for check in run.suite.checks
+        if isinstance(check, UsersCheck) and not check.unjudged()
+    )
     return replace(
         outcome,
         digest=run.chain.tip.hex(),
-        found=found,
+        found=violations,
         height=run.ledger.height,
         transactions=run.transactions,
         events=run.transactions,
@@ -131,9 +142,9 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
 def needed_for(failure: Found, scenario: Scenario) -> list[str]:
     """The ``DISTURBANCES`` (snapshots, irregular requests) needed to reproduce a failure."""
     return [
-        each
-        for each in DISTURBANCES
-        if not run_on_ledger(scenario, without=each).fails_like(failure)
+        disturbance
+        for disturbance in DISTURBANCES
+        if not run_on_ledger(scenario, without=disturbance).fails_like(failure)
     ]
 
 
@@ -147,6 +158,8 @@ class _Run:
         stream = Stream(scenario.seed, "explore/ledger")
         self._scenario: Final = scenario
         self._keys: Final = keys
+        # Draw this run's chances, in parts per million, of a snapshot after each block and of an
+        # irregular request. Both are drawn even if switched off, so that the other stays the same.
         restores = stream.pick((0, 0, 0, PPM // 20, PPM // 4))
         abuse = stream.pick((0, PPM // 20, PPM // 5))
         if without == Disturbance.IRREGULAR:
@@ -192,7 +205,9 @@ class _Run:
         return Obstructor(market.plan(context), lambda: self.ledger).blocks()
 
     def _market(self) -> tuple[Market, Context]:
-        [market] = (it for it in self._scenario.workload if isinstance(it, Market))
+        [market] = (
+            workload for workload in self._scenario.workload if isinstance(workload, Market)
+        )
         return market, context_of(self._scenario, self.ledger.genesis, self._keys)
 
     def recorded(self, blocks: Blocks, sent: list[Submission]) -> Blocks:
@@ -245,7 +260,7 @@ class _Run:
         self.chain.ledger, self._lagging = new, old
         before, after = old.entries(), new.entries()
         if before != after:
-            key = min(it for it in before | after if before.get(it) != after.get(it))
+            key = min(entry for entry in before | after if before.get(entry) != after.get(entry))
             change = f"{' '.join(key)} from {before.get(key)} to {after.get(key)}"
             yield f"a snapshot of height {old.height} changes {change}"
 
@@ -265,11 +280,11 @@ class _Clients:
         self, submissions: Iterable[Submission], chain: BareChain, stream: Stream
     ) -> Iterator[Request]:
         """Build one block's requests with the parties' current keys, adding some invalid ones."""
-        for each in submissions:
-            party, is_irregular = each.party, stream.chance(self._abuse)
+        for submission in submissions:
+            party, is_irregular = submission.party, stream.chance(self._abuse)
             gap = stream.below(MAX_SKIP * self._window) if is_irregular else 0
             number = self._numbers[party] = self._numbers.get(party, 0) + 1 + gap
-            request = chain.request(party, number, each.operation, each.cosigners)
+            request = chain.request(party, number, submission.operation, submission.cosigners)
             self._sent.append(request)
             both = [request, self._irregular(request, stream)] if is_irregular else [request]
             stream.shuffle(both)
@@ -277,21 +292,22 @@ class _Clients:
 
     def _irregular(self, request: Request, stream: Stream) -> Request:
         """Return a replay of an earlier request, or ``request`` with one part made invalid."""
+        # ``age`` is just inside, at or just outside the window of accepted request numbers.
         other, age = stream.pick(self._sent), self._window + stream.between(-1, 1)
         match stream.below(8):
-            case 0 | 1:
+            case 0 | 1:  # a replay
                 return other
-            case 2 | 3:
+            case 2 | 3:  # a request number that is used, too old or out of range
                 numbers = (request.number - 1, request.number - age, 0, MAX_NUMBER + 1)
                 return replace(request, number=stream.pick(numbers))
-            case 4:
+            case 4:  # another party's key, or the sender's first key
                 genesis_key = self._keys.party(request.sender).public_key
                 return replace(request, public_key=stream.pick((other.public_key, genesis_key)))
-            case 5:
+            case 5:  # a forged or duplicate co-signature
                 forged = CoSignature(other.sender, request.public_key, b"")
                 extra = stream.pick((forged, *request.cosignatures))
                 return replace(request, cosignatures=(*request.cosignatures, extra))
-            case 6:
+            case 6:  # meant for another chain
                 return replace(request, chain=other.digest)
         return replace(request, operation=_tampered(request.operation, other, stream))
 

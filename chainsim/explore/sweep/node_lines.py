@@ -1,12 +1,13 @@
-"""Finds the lines of a user's ``Node`` or replica, and of its helpers, that no run executes.
+"""Finds the lines of a user's protocol that no run of ``chainsim explore`` executes.
 
-All runs of the finished seeds count, also full runs and trials. The files are those of the
-protocol's class, of the user's base classes, and of the helper modules that they use. The list can
-miss unexecuted code:
+The protocol is a subclass of ``Node`` or a replica class. Its functions get *probes*
+(``probes.py``), which set a flag for each executed line in the module's list ``FLAGS``. Every run
+of the finished seeds counts. The watched files are those of the protocol's class, of the user's
+base classes, and of the helper modules that they use. The list can miss unexecuted code:
 
 - A line such as ``if late: return`` counts as executed once its test has run.
-- Overridden and special functions, such as ``__repr__``, are left out, as are those of another
-  protocol or of the import.
+- Overridden and special functions, such as ``__repr__``, are left out. So are those of another
+  protocol, and those that run when the module is imported.
 - A function is reported as *not watched* if a handler first imports its module, or if its code
   differs from its file, as when pytest rewrites an ``assert``.
 """
@@ -33,7 +34,7 @@ _probed_file: Final = lru_cache(maxsize=64)(ProbedFile)
 
 
 class NodeLines:
-    """The lines of a protocol that a block leaves unexecuted, by ``FILE:FUNCTION``."""
+    """Collects the lines of a protocol that a block leaves unexecuted, by ``FILE:FUNCTION``."""
 
     def __init__(self) -> None:
         self.unexecuted: dict[str, tuple[int, ...]] = {}
@@ -42,7 +43,10 @@ class NodeLines:
 
     @contextmanager
     def watch(self, protocol: str) -> Iterator[None]:
-        """Watch a block inside ``gc_disabled``, if the protocol is a user's Python code."""
+        """Record the lines that the block executes, if the protocol is a user's Python code.
+
+        Must be used inside ``gc_disabled``.
+        """
         if protocol in PROTOCOLS or command_of(protocol) is not None:
             yield
             return
@@ -58,19 +62,20 @@ class NodeLines:
                 # A package may import modules that have nothing to do with the protocol.
                 if file.module in own_modules or any(file.namespace[FLAGS]):
                     self._add(file, classes, at_import)
-            elif file.namespace:  # a run has imported it
+            elif file.namespace:  # a run imported the module only after the probes were set
                 self.unwatched.update(f"{file.name}:{name}" for name in file.statements)
 
     def _add(self, file: ProbedFile, classes: Classes, at_import: set[str]) -> None:
+        """Record the unexecuted lines of each function of a file that had probes."""
         for name, lines in file.statements.items():
             outermost = name.partition(".<locals>")[0]
-            left = sorted(line for line in lines if not file.namespace[FLAGS][line])
-            is_entered = len(left) < len(lines)
+            unexecuted_lines = sorted(line for line in lines if not file.namespace[FLAGS][line])
+            is_entered = len(unexecuted_lines) < len(lines)
             if is_entered or _is_expected(outermost, file.namespace, classes, at_import):
                 if outermost in file.missed:
                     self.unwatched.add(f"{file.name}:{name}")
                 else:
-                    self.unexecuted[f"{file.name}:{name}"] = tuple(left)
+                    self.unexecuted[f"{file.name}:{name}"] = tuple(unexecuted_lines)
 
 
 @lru_cache(maxsize=1)
@@ -80,6 +85,7 @@ def _cached_files(protocol: str, _classes: Classes) -> list[ProbedFile]:
 
 
 def _authors_files(protocol: str) -> list[ProbedFile]:
+    """The files of the user's protocol. Shipped examples count only if the protocol is one."""
     files: list[ProbedFile] = []
     for module, path in files_of_class(protocol).items():
         if path is None or (module.startswith(EXAMPLES) and not protocol.startswith(EXAMPLES)):
@@ -105,6 +111,7 @@ def _own_modules(protocol: str, classes: Classes, files: list[ProbedFile]) -> se
 
 def _called_at_import(files: list[ProbedFile]) -> set[str]:
     """The bare names of the functions that an import may have called, directly or not."""
+    # "" stands for a module's top level. The list grows while the loop reads it.
     called = [""]
     for caller in called:
         for file in files:
@@ -120,6 +127,7 @@ def _is_expected(
     if name.endswith("__"):  # Python may have called it during the import
         return False
     owner = namespace.get(class_name)
+    # A method of the protocol's classes should run unless a subclass overrides it.
     if owner in classes:
         subclasses = classes[: classes.index(owner)]
         return not any(name in vars(subclass) for subclass in subclasses)

@@ -1,4 +1,14 @@
-"""Runs one scenario of a sweep with all checks, and reports the outcome."""
+"""Runs one scenario of a sweep with all checks, and reports the outcome.
+
+A sweep (``chainsim explore``) runs a scenario under many seeds. One seed may make several runs:
+full simulations, runs of a *ledger alone* (no network), and runs of the *protocol alone* (no ledger
+or clients; a ``Kernel`` executes them). An ``Outcome`` sums them up, and a ``Found`` is one
+violated check. A check is *unjudged* if the run had nothing for it to test.
+
+``Node`` is the base class of users' protocols. Their *claims* are promises, such as one vote per
+round, which a check verifies. The *specification* is a second implementation of PBFT, with which a
+run can be compared.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +66,7 @@ CHILD_FAILURE: Final = "child-failure"
 """The check name reported when the process of an external protocol fails."""
 
 ALONE: Final = "protocol alone"
-"""Stands in the place of the kinds of fault in a run of the protocol alone."""
+"""The entry of ``Outcome.kinds`` for a run of the protocol alone, which has no list of faults."""
 
 LATE: Final = "late"
 """The category of a liveness finding that is a miss of ``expect.within``."""
@@ -135,11 +145,11 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     ledger_only: bool = False
     """Whether ``found`` comes from such a run."""
     effect: Effect | None = None
-    """The figure that was asked for, unless the run raised an exception."""
+    """The value of the metric of ``explore --worst``, unless the run raised an exception."""
     stage_runs: int = 0
-    """The number of runs in the seed's search among schedules of stages."""
+    """The number of the seed's runs by the strategy ``stages``."""
     aimed_runs: int = 0
-    """The number of short runs with aimed faults that belong to the seed."""
+    """The number of the seed's runs whose faults were injected in reaction to messages."""
     states: tuple[int, ...] = ()
     """The protocol states that the run reached, if its strategy learns from them."""
     strategies: tuple[str, ...] = ()
@@ -147,9 +157,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     schedules: int = 0
     """The number of runs of the protocol alone that belong to the seed."""
     schedule_events: int = 0
-    """The number of handlers that ran in them."""
+    """The number of events that nodes handled in the runs of the protocol alone."""
     reach: Reach = Reach()
-    """How far those runs got."""
+    """The progress that the runs of the protocol alone made."""
     events: int = 0
     """The simulated events of a single run, or the transactions of a ledger alone."""
     recorded_by: str = ""
@@ -164,7 +174,10 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     def worst(self) -> Found:
         """The run's first violation of the most severe kind. A broken claim takes precedence,
         because it is closer to the cause than the fork that follows from it."""
-        return max(self.found, key=lambda it: (SEVERITY[it.kind], it.check == Claims.name))
+        return max(
+            self.found,
+            key=lambda violation: (SEVERITY[violation.kind], violation.check == Claims.name),
+        )
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -211,11 +224,11 @@ def run_scenario(
 ) -> Outcome:
     """Run a scenario with all checks and return its outcome.
 
-    An exception becomes the first violation, followed by those found before it. ``memoise`` and
-    ``further`` go to ``build``. ``listen`` gets the recorder before the run; ``begin`` may advance
-    the simulation. ``metric`` names a figure to measure, and ``until_failed`` a check whose
-    violation ends the run. If it ``gives_up``, a run without progress ends undecided.
-    Raises ``Abandoned``; see ``stopping``.
+    An exception becomes the first violation, followed by those found before it. ``memoise`` goes to
+    ``build``, and ``further`` names optional checks to enable. ``listen`` gets the recorder before
+    the run; ``begin`` may advance the simulation. ``metric`` names a figure to measure, and
+    ``until_failed`` a check whose violation ends the run. With ``gives_up``, a run without progress
+    ends undecided. Raises ``Abandoned`` after Ctrl-C or a deadline.
     """
     if scenario.schedule is not None:
         return outcome_of_steps(run_steps(scenario))
@@ -226,7 +239,8 @@ def run_scenario(
         listen(recorder)
     simulation: Simulation | None = None
     coverage: Coverage | None = None
-    # A search by any figure reports the value that escapes an order, which needs the comparison.
+    # The baseline is the same run without faults. Some metrics are comparisons with it. So is the
+    # value that escapes an authority's order, which a search by any metric reports.
     baseline: BaselineUse = "unread"
     if metric and (is_comparison(metric.partition(":")[0]) or plans_authority_orders(scenario)):
         baseline = "shared"
@@ -241,6 +255,7 @@ def run_scenario(
             watched = with_progress_limit(simulation, progress) if gives_up else progress
             result = simulation.run(watched, until_failed=until_failed)
     except (Exception, Abandoned) as error:
+        # The run ended early. Stop an external protocol's process, and keep what is known so far.
         if simulation is not None:
             simulation.release_child()
         if isinstance(error, Abandoned):
@@ -251,7 +266,8 @@ def run_scenario(
             seen = coverage.seen(counts, ())
             outcome = partial(outcome, deliveries=sum(counts.delivered.values()), coverage=seen)
             outcome = partial(outcome, events=simulation.world.events)
-        is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
+        # After a ``ForeignDigest``, the checks' findings are void: they took it for a fork.
+        is_misread = isinstance(error, ForeignDigest)
         try:
             before = () if simulation is None or is_misread else simulation.suite.so_far()
         except Exception as in_check:  # a user's check gets its last records only now
@@ -272,7 +288,10 @@ def run_scenario(
     simulation.discard()
     if result.nondeterminism:
         warning = f"; warning: {result.nondeterminism}"
-        found = tuple(msgspec.structs.replace(it, detail=it.detail + warning) for it in found)
+        found = tuple(
+            msgspec.structs.replace(violation, detail=violation.detail + warning)
+            for violation in found
+        )
     judged = [check for check in result.checks if check.judged]
     return outcome(
         digest=result.digest,
@@ -305,15 +324,18 @@ def outcome_of_steps(finished: Finished) -> Outcome:
 
 
 def _with_disk_use(found: tuple[Found, ...], run: Session | Kernel | None) -> tuple[Found, ...]:
+    """Mark the violations if a node restarted without having written anything to its disk."""
     if found and run is not None and run.seems_diskless:
-        return tuple(msgspec.structs.replace(each, seems_diskless=True) for each in found)
+        return tuple(msgspec.structs.replace(violation, seems_diskless=True) for violation in found)
     return found
 
 
 def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
     """The kinds of property that the ``judged`` checks leave untested. Safety needs a decision,
     because a protocol that does nothing also passes the checks of its elections and claims."""
-    tested = {it.kind for it in judged if it.kind != "safety" or it.name == Agreement.name}
+    tested = {
+        check.kind for check in judged if check.kind != "safety" or check.name == Agreement.name
+    }
     return tuple(kind for kind in property_kinds(scenario) if kind not in tested)
 
 
@@ -332,12 +354,12 @@ def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
 
 def of_series(outcomes: Sequence[Outcome], seed: int) -> Outcome:
     """The outcome of the last of a seed's runs, with the digest and coverage of them all."""
-    unjudged = (kind for kind in PROPERTY_KINDS if all(kind in it.unjudged for it in outcomes))
+    unjudged = (kind for kind in PROPERTY_KINDS if all(kind in run.unjudged for run in outcomes))
     return msgspec.structs.replace(
         outcomes[-1],
         seed=seed,
-        digest=sha256("".join(it.digest for it in outcomes).encode()).hexdigest(),
-        coverage=tuple(sorted({name for it in outcomes for name in it.coverage})),
+        digest=sha256("".join(run.digest for run in outcomes).encode()).hexdigest(),
+        coverage=tuple(sorted({name for run in outcomes for name in run.coverage})),
         unjudged=tuple(unjudged),
     )
 
@@ -375,6 +397,7 @@ def _violations(check: CheckResult) -> Iterator[Found]:
     """Yield at most two violations of a failed check: one missed deadline, one of another kind."""
     category = check.findings[0].category if check.findings else ""
     stall = check.findings[0].stall if check.findings else None
+    # Leave out further findings of a stall's own category.
     distinct = [f for f in check.findings[1:] if not (stall and f.category == category)]
     others = tuple(str(finding)[:DETAIL] for finding in distinct[:OTHERS])
     yield Found(check.name, check.kind, check.detail[:DETAIL], category, others, stall)

@@ -1,4 +1,8 @@
-"""The local executors of a sweep: this process, or a pool of worker processes."""
+"""The executors on which a search runs its seeds locally: this process, or a pool of processes.
+
+``Workers`` adds to ``ProcessPoolExecutor`` what a command line needs: its processes ignore Ctrl-C,
+import the same code as their parent, and never outlive it.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ from chainsim.support.system.signals import sigint_blocked
 from chainsim.users_protocols.external.commands import allowed, call_allowing
 
 FORECAST_S: Final = 2.0
-"""The time from which a forecast counts, since the first seeds are slow."""
+"""Forecasts of the remaining work are ignored for this long, since the first seeds are slow."""
 LONG_WORK_S: Final = 8.0
 """The expected duration from which workers save more than the second or two that they need to
 start."""
@@ -59,6 +63,7 @@ class Workers(ProcessPoolExecutor):
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
         with sigint_blocked(), _starting(), own_python.spawning(self._import_path):
+            # ``allowed()`` passes on the external commands that the user has allowed to run.
             return super().submit(_call_in_worker, allowed(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
@@ -146,8 +151,9 @@ def workers_if_possible(
         with ExitStack() as attempt:
             pool = WithoutMain(attempt.enter_context(Workers(count)))
             probes = [pool.submit(os.getpid) for _ in range(count)]
-            done, silent = wait(probes, min(START_S, left_s()))
-            if left_s() <= 0 or not (silent or any(probe.exception() for probe in done)):
+            done, unanswered = wait(probes, min(START_S, left_s()))
+            if left_s() <= 0 or not (unanswered or any(probe.exception() for probe in done)):
+                # Keep the pool open, and let the caller's ``resources`` close it.
                 resources.push(attempt.pop_all())
                 return pool
     except BrokenExecutor as error:
@@ -163,7 +169,7 @@ def _prepare_worker() -> None:
 
 
 def _call_in_worker(*args: Any, **kwargs: Any) -> Any:
-    """``call_allowing``, with an exception that the pool can pickle."""
+    """Run a task with the parent's allowed commands, and make its exception fit for pickling."""
     try:
         return call_allowing(*args, **kwargs)
     except Exception as error:

@@ -1,8 +1,10 @@
 """Compiles a Python file with a probe before each statement of its functions.
 
+``node_lines.py`` uses this to find the lines of a user's protocol that no run executes.
+
 A probe is the assignment ``__executed__[LINE] = True``, at the position of its statement. It calls
-nothing and moves no line, so tracebacks, debuggers and coverage tools see the file as it is.
-Unlike ``sys.settrace``, which slows the simulator too, probes are cheap enough for every run.
+nothing and moves no line, so tracebacks, debuggers and coverage tools see the file as it is. Unlike
+``sys.settrace``, which slows the simulator too, probes are cheap enough for every run.
 """
 
 from __future__ import annotations
@@ -21,23 +23,24 @@ FLAGS: Final = "__executed__"
 
 
 class ProbedFile(ast.NodeTransformer):
-    """The functions of a file, by their qualified names, such as ``Paxos.on_boot``."""
+    """A file compiled with probes. Functions go by qualified names, like ``Paxos.on_boot``."""
 
     def __init__(self, name: str, module: str, path: Path, source: bytes) -> None:
         self.name: Final = name
         self.module: Final = module
         self.text: Final = source.splitlines()
         self.statements: Final[dict[str, list[int]]] = {}
-        """The first line of each statement of a function."""
+        """Function -> the first line of each of its statements."""
         self.calls: Final[dict[str, set[str]]] = {}
-        """The functions that each function calls, all by bare name; "" stands for the import."""
+        """Function -> those that it calls, all by bare name; "" is the module's top level."""
         self._function = self._prefix = ""
+        # Compile the file without and with probes, and pair the functions by name and first line.
         plain = _functions(compile(source, path, "exec", dont_inherit=True))
         tree = ast.parse(source)
         ast.fix_missing_locations(self.generic_visit(tree))
         probed = dict(_functions(compile(tree, path, "exec", dont_inherit=True)))
         self.probed: Final = {code: probed.get(place, code) for place, code in plain}
-        """The code with probes that replaces each function's own."""
+        """A function's original code object -> its replacement with probes."""
         self.missed: set[str] = set()
         """The functions that the last ``probing`` did not find as the file defines them."""
 
@@ -47,10 +50,12 @@ class ProbedFile(ast.NodeTransformer):
         return getattr(sys.modules.get(self.module), "__dict__", {})
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.AST]:
+        # Note the functions that this node calls; a decorator counts as a call.
         decorators = getattr(node, "decorator_list", [])
         for callee in [node.func] if isinstance(node, ast.Call) else decorators:
             name = ast.unparse(callee).partition("(")[0].rpartition(".")[2]
             self.calls.setdefault(self._function.rpartition(".")[2], set()).add(name)
+        # Visit the children under the qualified name that Python gives to what they define.
         outer = self._function, self._prefix
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             self._function = self._prefix + node.name
@@ -79,11 +84,13 @@ class ProbedFile(ast.NodeTransformer):
 @contextmanager
 def probing(files: list[ProbedFile]) -> Iterator[None]:
     """Clear the flags of some files, and give their functions probes during a block."""
-    # The collector knows every function, whichever decorator, property or table holds it.
+    # The garbage collector knows every function, whichever decorator, property or table holds it.
     gc.unfreeze()  # it would skip the objects that ``gc_disabled`` has frozen
     referrers = gc.get_referrers(*(file.namespace for file in files))
     gc.freeze()
-    originals = {each: each.__code__ for each in referrers if isinstance(each, FunctionType)}
+    originals = {
+        referrer: referrer.__code__ for referrer in referrers if isinstance(referrer, FunctionType)
+    }
     try:
         for file in files:
             # The flags stay afterwards, because a closure with probes may outlive the block.
@@ -101,7 +108,7 @@ def probing(files: list[ProbedFile]) -> Iterator[None]:
 
 
 def _functions(outer: CodeType) -> Iterator[tuple[tuple[str, int], CodeType]]:
-    """Yield all code that is nested in ``outer``, after its name and first line."""
+    """Yield ((qualified name, first line), code) for all code that is nested in ``outer``."""
     for code in outer.co_consts:
         if isinstance(code, CodeType):
             yield (code.co_qualname, code.co_firstlineno), code

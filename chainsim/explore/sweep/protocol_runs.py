@@ -1,4 +1,9 @@
-"""The strategy ``protocol``: each seed makes many runs of the protocol alone."""
+"""The search strategy ``protocol``: each seed makes many quick runs of a user's protocol alone.
+
+Such a run has no ledger and no clients. A ``Kernel`` executes a *schedule* of deliveries, time-outs
+and restarts, which an adversary draws from its *moves* (kinds of disturbance). A *lie* is a message
+that a Byzantine node has forged.
+"""
 
 from __future__ import annotations
 
@@ -31,8 +36,11 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 EVENTS: Final = 40_000
-"""A seed starts no run after this many events, trials included. They take twice as long as a full
-run. Each run is fresh: continuing many times from a secret decision finds fewer bugs per event."""
+"""A seed starts no further run after this many events, including those tried on copies of nodes.
+
+That takes twice as long as one full simulation. Each run starts afresh, because continuing many
+times from a decision that only some nodes know finds fewer bugs per event.
+"""
 PIPE_EVENTS: Final = 4_000
 """The limit on a seed's events for an external process, where each event costs more."""
 
@@ -63,6 +71,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         outcomes.append(_confirmed(finished, outcome) if outcome.found else outcome)
         if outcome.found:
             break
+    # ``undirected`` says why the search couldn't steer any run towards conflicting decisions.
     if runs.undirected:
         reach += Reach(undirected={runs.undirected: 1})
     return replace(

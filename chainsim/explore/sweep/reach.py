@@ -1,4 +1,8 @@
-"""Measures how far a sweep's runs of the protocol alone got, so that a green sweep can say so."""
+"""Measures how thoroughly a search exercised a user's protocol, for its report if nothing failed.
+
+It counts how far the runs of the protocol alone (without ledger and clients) got, and which lines
+of the user's code were never executed. The results of separate seeds are merged with ``+``.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +27,10 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     decided: int = 0
     """The runs in which an honest validator decided."""
     runs_by_round: dict[int, int] = {}
-    """The number of runs for each highest round in an honest validator's message, without those
-    that had none."""
+    """Round -> the number of runs whose honest messages got that far and no further. Runs whose
+    messages had no round are left out."""
     traced: int = 0
-    """The runs that belong to ``watched_seeds``."""
+    """The number of runs in the seeds whose lines were watched."""
     unexecuted: dict[str, tuple[int, ...]] = {}
     """For each ``FILE:FUNCTION``, its lines that no run of these seeds executed, not even a full
     run."""
@@ -35,10 +39,10 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     unwatched: tuple[str, ...] = ()
     """Each ``FILE:FUNCTION`` whose lines are unknown."""
     uncopyable: tuple[str, ...] = ()
-    """The attributes that kept trials from copying a node, each with its type."""
+    """The attributes of a node, each with its type, that kept the search from copying it."""
     undirected: dict[Undirected, int] = {}
-    """The number of seeds without directed runs, by the reason: ``no-decision`` or
-    ``no-isolation``."""
+    """The number of seeds in which no run could be steered towards a fork, by the reason:
+    ``no-decision`` or ``no-isolation``."""
 
     @property
     def runs(self) -> int:
@@ -47,6 +51,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     def __add__(self, other: Reach) -> Reach:
         watched = [reach for reach in (self, other) if reach.watched_seeds]
         unwatched = {*self.unwatched, *other.unwatched}
+        # A line stays unexecuted only if neither side executed it.
         unexecuted: dict[str, tuple[int, ...]] = {}
         for reach in watched:
             for function, lines in reach.unexecuted.items():
@@ -82,12 +87,14 @@ def _sum(one: dict[_Key, int], other: dict[_Key, int]) -> dict[_Key, int]:
 
 
 def reach_of(kernel: Kernel) -> Reach:
-    """The extent of one finished run."""
+    """Measure the progress of one finished run of the protocol alone."""
     byzantine = kernel.byzantine
     rounds = [sent.round for sent in kernel.sent if sent.is_labelled and sent.id not in byzantine]
     return Reach(
         runs_by_size={len(kernel.ids): 1},
         decided=1 if kernel.log else 0,
         runs_by_round={max(rounds): 1} if rounds else {},
-        uncopyable=tuple(sorted({it.uncopyable for it in kernel.processes.values()} - {""})),
+        uncopyable=tuple(
+            sorted({process.uncopyable for process in kernel.processes.values()} - {""})
+        ),
     )

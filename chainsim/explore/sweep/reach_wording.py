@@ -1,4 +1,8 @@
-"""Says what the runs of a sweep without a failure have covered."""
+"""Describes how thoroughly ``chainsim explore`` exercised a user's protocol, if nothing failed.
+
+The sentences say how far the runs of the protocol alone (without ledger and clients) got, and which
+lines of the user's code never ran. The constants give advice on making the search stronger.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +27,7 @@ UNDIRECTED: Final[dict[Undirected, str]] = {
     ),
     "no-isolation": "they need one of the fault kinds isolate and partition",
 }
+"""The reasons why a search made no *directed* runs, which it steers towards a fork."""
 _NO_CLAIMS: Final = (
     "the protocol made no claim, so a double vote shows only if it ends in a fork. Add "
     "{} where a node records its own vote (after {}), not beside the send, so that a boot repeats "
@@ -32,10 +37,14 @@ NO_CLAIMS: Final = _NO_CLAIMS.format('self.claim(f"{phase}/{index}/{round}", blo
 NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(
     '{"type": "claim", "key": "PHASE/INDEX/ROUND", "value": "BLOCK"}', "the sync"
 )
+"""``NO_CLAIMS`` for an external process. A claim is a node's promise to the checks."""
 
 
 def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterator[str]:
-    """Describe ``runs`` runs of the protocol alone in ``seeds``; ``reach`` may cover only some."""
+    """Describe the ``runs`` runs that ``seeds`` seeds made; ``reach`` may cover only some of them.
+
+    ``is_node`` says that the protocol is Python code, whose lines can be watched.
+    """
     if reach.runs < runs:
         older = plural(runs - reach.runs, "run")
         yield f"sizes, decisions and rounds are unknown for {older} from an older journal"
@@ -49,6 +58,7 @@ def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterat
 
 
 def _depth(reach: Reach) -> str:
+    """Say how many runs decided, and which rounds half and a tenth of them reached."""
     text = f"{reach.decided:,} of {reach.runs:,} decided ({100 * reach.decided // reach.runs} %)"
     for share, divisor in (("half", 2), ("a tenth", 10)):
         count = 0
@@ -83,6 +93,7 @@ def first_listed(names: Sequence[str], limit: int = PLACES_SHOWN) -> str:
 
 
 def _ranges(lines: tuple[int, ...]) -> str:
+    """Format sorted line numbers as ranges, such as "3-5,9"."""
     firsts = [line for line in lines if line - 1 not in lines]
     lasts = [line for line in lines if line + 1 not in lines]
     pairs = zip(firsts, lasts, strict=True)

@@ -1,4 +1,6 @@
-"""Judges the failures in a journal again, when their sweep is resumed.
+"""Judges the failures in a journal again, when ``chainsim explore --resume`` continues its search.
+
+The journal is the file of finished seeds. A seed's *draw* is the scenario that it generates.
 
 A seed doesn't identify a failure: another release draws other faults for it, and some strategies
 aim their faults at what the protocol does. So a recorded failure is dropped only if its own
@@ -35,7 +37,7 @@ def rejudged(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
     is_same_draw = recorded.recorded_by == __version__
     if is_same_draw and fails_alike:
         return drawn
-    # A seed whose two executions differed has no scenario, and is executed twice again.
+    # A seed whose two executions differed under --twice has no scenario, and was just retested.
     if is_same_draw and job.digests and not recorded.scenario:
         return drawn
     failure = repeated(job, recorded)
@@ -66,6 +68,7 @@ def repeated(job: Job, recorded: Outcome) -> Outcome | None:
     again = run_again(job, scenario, ledger_only=recorded.ledger_only)
     if again.found:
         return replace(again, seed=recorded.seed, scenario=resolved_toml(scenario))
+    # A pass disproves the failure only if this release repeats the runs of the recording one.
     return None if repeats_finds_of(recorded.recorded_by) else recorded
 
 

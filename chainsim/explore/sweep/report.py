@@ -1,4 +1,10 @@
-"""The result of a sweep as plain values, which ``explore --json`` prints."""
+"""The result of a sweep as plain values, which ``explore --json`` prints.
+
+A sweep runs one *base* scenario under many seeds, each with its own faults, which a *strategy*
+chooses. Besides full simulations, a seed may run a *ledger alone* (without a network) or the
+*protocol alone* (without ledger and clients). The *journal* is the file from which a sweep resumes.
+A *claim* is a promise that a user's protocol makes to the checks, such as one vote per round.
+"""
 
 from __future__ import annotations
 
@@ -154,7 +160,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
         # A run that raised an exception, or was given up, has no digest to compare.
         if not self.runs or self.failures_by_kind.get("error") or self.undecided_seeds:
             return False
-        # The digest covers only milestones, so the other messages are compared by their counts.
+        # The digest covers only major events, so the other messages are compared by their counts.
         return (
             self.digest == other.digest
             and self.coverage == other.coverage
@@ -168,10 +174,10 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
         return varied or self.scenario
 
 
-def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> SweepReport:
+def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> SweepReport:
     """Build the serialisable report of a finished sweep."""
-    seconds = max(1, found.wall_ns) / 1e9
-    share = 1 - found.resumed / max(1, found.runs)  # runs from the journal took no time now
+    seconds = max(1, sweep.wall_ns) / 1e9
+    fresh_share = 1 - sweep.resumed / max(1, sweep.runs)  # runs from the journal took no time now
     expect = job.base.expect
     required = {"safety": expect.safety == "holds", "liveness": expect.liveness == "recovers"}
     return SweepReport(
@@ -179,63 +185,65 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         strategy=job.strategy,
         varied=varied,
         first_seed=first_seed,
-        runs=found.runs,
-        failures=found.failures,
-        exit_code=int(exit_code(found)),
-        digest=found.digest,
-        groups=found.findings.ranked,
-        coverage=dict(sorted(found.coverage.items())),
-        never_seen=() if job.goal else never_seen(job, found.coverage),
-        median_deliveries=found.median_deliveries,
-        seeds_per_s=rounded_rate(found.runs * share / seconds),
-        seeds_per_core_s=found.seeds_per_core_second,
-        deliveries_per_s=int(found.deliveries * share / seconds),
-        wall_s=round(found.wall_ns / 1e9, 3),
-        resumed=found.resumed,
-        interrupted=found.interrupted,
-        interrupted_seeds=tuple(found.interrupted_seeds),
-        seeds_left=found.seeds_left,
-        states=found.states,
-        lost=found.lost,
+        runs=sweep.runs,
+        failures=sweep.failures,
+        exit_code=int(exit_code(sweep)),
+        digest=sweep.digest,
+        groups=sweep.findings.ranked,
+        coverage=dict(sorted(sweep.coverage.items())),
+        never_seen=() if job.goal else never_seen(job, sweep.coverage),
+        median_deliveries=sweep.median_deliveries,
+        seeds_per_s=rounded_rate(sweep.runs * fresh_share / seconds),
+        seeds_per_core_s=sweep.seeds_per_core_second,
+        deliveries_per_s=int(sweep.deliveries * fresh_share / seconds),
+        wall_s=round(sweep.wall_ns / 1e9, 3),
+        resumed=sweep.resumed,
+        interrupted=sweep.interrupted,
+        interrupted_seeds=tuple(sweep.interrupted_seeds),
+        seeds_left=sweep.seeds_left,
+        states=sweep.states,
+        lost=sweep.lost,
         specification=SPECIFICATION in job.further and STRATEGIES[job.strategy].has_network,
-        failures_by_kind=dict(sorted(found.findings.kinds.items())),
-        late=found.late,
-        late_seeds=found.late_seeds,
+        failures_by_kind=dict(sorted(sweep.findings.kinds.items())),
+        late=sweep.late,
+        late_seeds=sweep.late_seeds,
         not_judged=tuple(name for name, judged in required.items() if not judged),
-        undecided_seeds=tuple(found.undecided),
+        undecided_seeds=tuple(sweep.undecided),
         excluded_features=features_ruled_out(job.base),
         opaque=declared(job.base).opaque,
-        unjudged_by_kind=dict(sorted(found.unjudged.items())),
-        ledger_runs=found.ledger_runs,
-        nothing_decided=found.nothing_decided,
-        schedules=found.schedules,
-        schedule_events=found.schedule_events,
-        aimed_runs=found.aimed_runs,
-        stage_runs=found.stage_runs,
+        unjudged_by_kind=dict(sorted(sweep.unjudged.items())),
+        ledger_runs=sweep.ledger_runs,
+        nothing_decided=sweep.nothing_decided,
+        schedules=sweep.schedules,
+        schedule_events=sweep.schedule_events,
+        aimed_runs=sweep.aimed_runs,
+        stage_runs=sweep.stage_runs,
         property_kinds=property_kinds(job.base),
-        ledger_transactions=found.transactions,
-        strategies=dict(sorted(found.strategies.items())),
-        strategies_not_tried=strategies_not_tried(job, found),
-        never_claimed=never_claimed(job, found),
-        attacks_not_made=attacks_not_made(job, found),
-        reach=found.reach if found.reach.runs or found.reach.watched_seeds else None,
+        ledger_transactions=sweep.transactions,
+        strategies=dict(sorted(sweep.strategies.items())),
+        strategies_not_tried=strategies_not_tried(job, sweep),
+        never_claimed=never_claimed(job, sweep),
+        attacks_not_made=attacks_not_made(job, sweep),
+        reach=sweep.reach if sweep.reach.runs or sweep.reach.watched_seeds else None,
         is_piped=command_of(job.base.consensus.protocol) is not None,
-        own_checks={name: found.coverage[OWN_CHECK + name] for name in expect.checks or ()},
+        own_checks={name: sweep.coverage[OWN_CHECK + name] for name in expect.checks or ()},
         unspecified=_unspecified(job),
         not_drawn=not_drawn(job),
-        determinism_not_tested=_determinism_not_tested(job, found),
+        determinism_not_tested=_determinism_not_tested(job, sweep),
     )
 
 
-def _determinism_not_tested(job: Job, found: Sweep) -> str:
-    if job.digests and found.runs:  # --twice
+def _determinism_not_tested(job: Job, sweep: Sweep) -> str:
+    """Say why no run was repeated in a new process; empty if one was."""
+    if job.digests and sweep.runs:  # --twice
         return ""
-    if not found.determinism_gaps:
+    if not sweep.determinism_gaps:
         return "no run was repeated; `chainsim explore --twice` repeats every seed"
-    return max(found.determinism_gaps)  # any worker's reason outweighs another's success
+    return max(sweep.determinism_gaps)  # any worker's reason outweighs another's success
 
 
 def _unspecified(job: Job) -> Unspecified | None:
+    """Say why PBFT's specification didn't judge the runs; None if it did or had none to judge."""
     if SPECIFICATION in job.further or not STRATEGIES[job.strategy].has_network:
         return None
     return why_unspecified(job.base) or "disabled"

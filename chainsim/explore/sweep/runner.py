@@ -1,8 +1,12 @@
-"""A sweep: distributes chunks of seeds and merges their results in the order of seeds.
+"""Runs a sweep, which is one scenario under many seeds, for ``chainsim explore``.
 
-The executor is any ``concurrent.futures.Executor``. Few chunks are in progress at a time, so memory
-stays bounded. If time runs out or the sweep is interrupted, the finished chunks are kept, and the
-seeds of the others are listed as interrupted. A broken executor ends a sweep in the same way.
+It hands *chunks* of consecutive seeds to any ``concurrent.futures.Executor``, and merges their
+results in the order of seeds. Finished chunks are saved in a *journal*, from which a later sweep
+can resume. A *late* seed missed the scenario's deadline, ``expect.within``.
+
+Few chunks are in progress at a time, so memory stays bounded. If time runs out or the sweep is
+interrupted, the finished chunks are kept, and the seeds of the others are listed as interrupted. A
+broken executor ends a sweep in the same way.
 """
 
 from __future__ import annotations
@@ -53,7 +57,7 @@ AHEAD: Final = 3
 LATE_LISTED: Final = 20
 """The maximum number of late seeds that a sweep lists; all are counted."""
 LONG_CHUNK_NS: Final = 2_000_000_000
-"""The CPU time of a chunk from which a watched sweep hands out its seeds singly."""
+"""If a chunk takes this much CPU time, a sweep that shows progress hands out its seeds singly."""
 
 
 class _ExecutorLost(Exception):
@@ -61,7 +65,7 @@ class _ExecutorLost(Exception):
 
 
 class Sweep:
-    """The running totals and failures of a sweep, merged in seed order."""
+    """The totals and failures of a sweep. Most attributes sum the like-named ones of ``Chunk``."""
 
     def __init__(self) -> None:
         self.runs = 0
@@ -77,7 +81,7 @@ class Sweep:
         self.reach = Reach()
         self.strategies: Counter[str] = Counter()
         self.unrecorded = 0
-        """The seeds from an older journal, which names neither their strategies nor claims."""
+        """The number of seeds from an older journal, which doesn't name their strategies."""
         self.determinism_gaps: Final[set[str]] = set()
         self.transactions = 0
         self.late = 0
@@ -99,7 +103,9 @@ class Sweep:
         self.wall_ns = 0
         self._states: set[int] = set()
         self._buckets: Counter[int] = Counter()
+        """A histogram of the number of messages that a run delivered."""
         self._digests: dict[int, str] = {}
+        """The digest of each chunk, by its first seed divided by ``CHUNK``."""
         self._single_runs = sha256()
         """The digest so far of a chunk that arrives one seed at a time."""
 
@@ -131,6 +137,8 @@ class Sweep:
         self.deliveries += chunk.deliveries
         self.busy_ns += chunk.busy_ns
         self._states.update(*chunk.states)
+        # Seeds that arrive singly are hashed as if they had been one chunk, so that the sweep's
+        # digest doesn't depend on how they were handed out.
         index, digest = chunk.first // CHUNK, chunk.digest
         if len(chunk.digests) == 1:
             if index not in self._digests:
@@ -140,7 +148,7 @@ class Sweep:
         self._digests[index] = digest
 
     def add_unreached(self, failure: Outcome) -> None:
-        """Add the journal's failure of a seed that the sweep ended without."""
+        """Count a failure from the journal whose seed the sweep didn't reach before it ended."""
         self.runs += 1
         self.resumed += 1
         self.unrecorded += 1
@@ -156,7 +164,7 @@ class Sweep:
 
     @property
     def nothing_decided(self) -> bool:
-        """Whether seeds ran without a failure, but none had a decision whose safety to judge."""
+        """Whether seeds ran without a failure, but decided nothing, so safety went untested."""
         return self.runs > 0 and not self.failures and self.unjudged["safety"] == self.runs
 
     @property
@@ -226,7 +234,9 @@ class _Dispatcher:
     ) -> None:
         self._job = job
         self._total = last - first
-        self._unreached = {it.seed: it for it in journal.failures(first, last)} if journal else {}
+        self._unreached = (
+            {failure.seed: failure for failure in journal.failures(first, last)} if journal else {}
+        )
         """The journal's failures whose seeds have no result in this sweep yet."""
         strategy = STRATEGIES[job.strategy]
         is_long = strategy.is_long or is_external(job.base.consensus.protocol)
@@ -236,7 +246,7 @@ class _Dispatcher:
         self._sweep = Sweep()
         self._spans = _spans(first, last, journal, self._goes_singly)
         self._due: tuple[int, int] | None = next(self._spans, None)
-        """The next span to hand out."""
+        """The next chunk to hand out, as (first seed, count)."""
         if search is None and strategy.feedback is not None:
             search = strategy.feedback(replace(job, origin=first))
         self._search = search
@@ -245,10 +255,15 @@ class _Dispatcher:
         self._journal = journal
         self._start_ns = wall_clock.now_ns()
         self._pending: dict[Future[Chunk], tuple[int, int, int]] = {}
+        """The chunks in progress, each as (serial number, first seed, count)."""
         self._finished: dict[int, Chunk] = {}
+        """Serial number -> a finished chunk that waits for earlier ones to be merged."""
         self._number = 0
+        """The serial number for the next chunk that is handed out."""
         self._next = 0
+        """The serial number of the next chunk to merge."""
         self._stopped = False
+        """Whether a failure has ended a sweep with ``stop_on_failure``."""
 
     def run(self) -> Sweep:
         try:
@@ -282,7 +297,8 @@ class _Dispatcher:
         self._sweep.interrupted_seeds.sort()
         if self._stopped:  # the sweep ends at its first failure, with any number of jobs
             self._sweep.interrupted_seeds.clear()
-        if self._job.goal is None:  # only the search for attacks can learn across a gap
+        # Only the search for the worst attack can learn from results with seeds missing in between.
+        if self._job.goal is None:
             self._search = None
         while self._finished and not self._stopped:
             self._next = min(self._finished)
@@ -300,19 +316,20 @@ class _Dispatcher:
 
     def _goes_singly(self) -> bool:
         """Whether seeds may be long, so that progress wouldn't show and Ctrl-C would lose much."""
-        found = self._sweep
-        is_quick = found.busy_ns * CHUNK < found.runs * LONG_CHUNK_NS
+        totals = self._sweep
+        is_quick = totals.busy_ns * CHUNK < totals.runs * LONG_CHUNK_NS
         return self._always_singly or not (self._on_progress is None or is_quick)
 
     def _current_capacity(self) -> int:
         """The number of chunks that may be pending: one, as long as they run in this process."""
-        executor, found = self._executor, self._sweep
+        executor, totals = self._executor, self._sweep
         if not isinstance(executor, OnDemand):
             return self._capacity
-        fresh = found.runs - found.resumed
+        # Tell the executor how long the rest will take, so that it can decide to start workers.
+        fresh = totals.runs - totals.resumed
         if fresh > 0 and self._due is not None:
             seed_s = wall_clock.seconds_since(self._start_ns) / fresh
-            executor.expect(min(left_s(), seed_s * (self._total - found.runs)))
+            executor.expect(min(left_s(), seed_s * (self._total - totals.runs)))
         return self._capacity if executor.has_workers else 1
 
     def _fill_queue(self) -> bool:
@@ -325,17 +342,17 @@ class _Dispatcher:
             span = self._due
             if span is None or (search is not None and not search.may_begin(span[0])):
                 return False
-            known = self._journal.done(*span) if self._journal is not None else None
-            if known is None and left_s() <= 0:
+            saved = self._journal.done(*span) if self._journal is not None else None
+            if saved is None and left_s() <= 0:
                 return False
             self._due = next(self._spans, None)
             seeds = range(span[0], sum(span))
             proposed = () if search is None else tuple(map(search.propose, seeds))
             number, self._number = self._number, self._number + 1
-            if known is not None:
-                self._sweep.resumed += known.runs
-                self._merge(number, known)
-                if known.failures:
+            if saved is not None:
+                self._sweep.resumed += saved.runs
+                self._merge(number, saved)
+                if saved.failures:
                     self._report_progress()
             else:
                 self._pending[self._submitted(*span, proposed)] = (number, *span)
@@ -373,6 +390,7 @@ class _Dispatcher:
             raise _ExecutorLost(_describe(error)) from None
 
     def _merge(self, number: int, chunk: Chunk) -> None:
+        """Merge a finished chunk, and any later ones that waited for it, in the order of seeds."""
         self._finished[number] = chunk
         while self._next in self._finished and not self._stopped:
             due = self._finished.pop(self._next)

@@ -4,14 +4,16 @@ It keeps the worst attack of each combination of methods, so that one strong met
 out the others (after Mouret and Clune's MAP-Elites, 2015). A seed's attack depends only on the
 results of seeds at least ``LAG`` before it, so a search is the same with any number of jobs.
 
-``--worst`` runs the scenario once as it is, and then once for each seed with an attack. An attack
-has up to four faults, and touches only the attackers' own machines and links. Seeds choose only the
-attacks; every run has the scenario's own ``seed``.
+``--worst`` runs the scenario once as it is (the *baseline*), and then once for each seed with an
+attack. An attack has up to four faults, and touches only the attackers' own machines and links.
+Seeds choose only the attacks; every run has the scenario's own ``seed``.
 
 A *method* is a Byzantine behaviour or a kind of fault. A run that violates a property is reported
 as a failure, and is not ranked. Shrinking simplifies an attack while it keeps 99 % of its harm.
+Value *escapes* if it settles although an authority's order, such as a freeze, would have stopped it
+without the attack. Chances are in parts per million (ppm).
 
-In a scenario of over an hour, attacks rest between the planned steps
+In a scenario of over an hour, attacks pause between the planned transactions
 (``generate/strategies/business.py``), and each run has a budget of events
 (``sweep/attack_run.py``). So the search misses harm that builds up over idle hours.
 """
@@ -50,7 +52,7 @@ TRIES: Final = 8
 """The draws that a seed makes to find an attack that is valid and hasn't been run."""
 MAX_GROWTH: Final = 10
 SPARE_EVENTS: Final = 20_000
-"""In a long scenario, a run may take ``MAX_GROWTH`` times the events of the baseline, and these."""
+"""In a long scenario, a run may take ``MAX_GROWTH`` times the baseline's events, plus this many."""
 
 
 class Trial(NamedTuple):
@@ -66,7 +68,10 @@ class Trial(NamedTuple):
 
 
 def _escapes_more(effect: Effect, other: Effect) -> bool:
-    """Assets without a rate can't be added, so the first one that differs decides."""
+    """Whether more value escapes in ``effect`` than in ``other``.
+
+    Assets without an exchange rate can't be added up, so the first asset that differs decides.
+    """
     for asset in other.escaped | effect.escaped:
         if difference := effect.escaped.get(asset, 0) - other.escaped.get(asset, 0):
             return difference > 0
@@ -89,20 +94,22 @@ class Search:
         """The failing runs besides those of seeds: the base, and steps of shrinking."""
         self.baseline = Effect()
         with suppress(Abandoned):  # then no time is left for any attack
-            usual = MeteredRun(job, job.base.seed, job.base)
-            self.baseline = self._noted(usual.outcome).effect or Effect()
+            baseline_run = MeteredRun(job, job.base.seed, job.base)
+            self.baseline = self._noted(baseline_run.outcome).effect or Effect()
             if self.attacks.business:
-                self.job = replace(job, max_events=MAX_GROWTH * usual.events + SPARE_EVENTS)
+                self.job = replace(job, max_events=MAX_GROWTH * baseline_run.events + SPARE_EVENTS)
         self.over_budget: Final[list[Trial]] = []
         """The seeds' runs that exceeded the budget."""
         self.tried: Final[set[str]] = set()
         """The methods of all finished runs."""
         self.unknown = 0
         """The number of runs in which the figure is unknown."""
-        turns = cast_of(job.base).leaders
-        place = turns.index(self.baseline.leader) if self.baseline.leader in turns else 0
-        self._leaders: Final = self.attacks.team(turns[place:])
-        """The leader and its successors, unless the attackers are named."""
+        leader_order = cast_of(job.base).leaders
+        place = (
+            leader_order.index(self.baseline.leader) if self.baseline.leader in leader_order else 0
+        )
+        self._leaders: Final = self.attacks.team(leader_order[place:])
+        """The attackers: the leader and its successors, unless the user named others."""
         self._untried: Final = list(self.attacks.methods)
         Stream(job.origin, "explore/worst/order").shuffle(self._untried)
         is_aimed = self.goal.is_money and CENSOR in self.attacks.methods
@@ -110,7 +117,7 @@ class Search:
         self._openings: Final = (
             self._censorship.openings(self._leaders[0]) if self._censorship else []
         )
-        """The aimed censors that are still to be tried; they come before all other attacks."""
+        """The untried faults that censor chosen transactions; they precede all other attacks."""
         if CENSOR in self.attacks.methods:
             first = (self._censorship or Censorship(job.base)).of_authorities(self._leaders[0])
             self._openings[:] = dict.fromkeys((*first, *self._openings))
@@ -119,16 +126,18 @@ class Search:
         self._proposed: Final[dict[int, Attack]] = {}
         self._known: Final[set[Attack]] = set()
         self._next = job.origin
-        """The first seed that isn't merged."""
+        """The first seed whose result hasn't been learnt yet."""
         self._recent: Final[deque[tuple[int, Trial]]] = deque()
         """The results that proposals may not use yet, with their seeds."""
         self._worst: Final[dict[frozenset[str], Trial]] = {}
+        """The most harmful trial for each combination of methods."""
 
     def run(self, scenario: Scenario) -> Outcome:
         """Run a scenario in this process, with the same checks as the sweep's seeds."""
         return self._noted(run_attack(self.job, scenario.seed, scenario))
 
     def _noted(self, outcome: Outcome) -> Outcome:
+        """Add the outcome to ``failures`` if it is one, and return it."""
         if (failure := self.job.counted(outcome)).found:
             self.failures.append(failure)
         return outcome
@@ -165,8 +174,12 @@ class Search:
         return attacks.fresh(stream.pick(attacks.methods), team, stream, plain=False)
 
     def _varied(self, ranked: list[Trial], stream: Stream) -> Attack:
+        """Derive an attack from two earlier ones, which are picked with a bias to the worst."""
+
         def picked() -> Attack:
-            return next((it for it in ranked if not stream.chance(NEXT_WORST)), ranked[0]).attack
+            return next(
+                (trial for trial in ranked if not stream.chance(NEXT_WORST)), ranked[0]
+            ).attack
 
         return self.attacks.varied(picked(), picked(), stream)
 
@@ -210,7 +223,10 @@ class Search:
         return sorted(needed, key=lambda trial: -trial.harm)
 
     def _has_simpler(self, trial: Trial) -> bool:
+        """Whether a proper subset of the trial's methods is known to do nearly as much harm."""
         methods = trial.attack.methods
-        subsets = (it for size in range(1, len(methods)) for it in combinations(methods, size))
-        simpler = (self._worst.get(frozenset(it)) for it in subsets)
+        subsets = (
+            subset for size in range(1, len(methods)) for subset in combinations(methods, size)
+        )
+        simpler = (self._worst.get(frozenset(subset)) for subset in subsets)
         return any(other is not None and other.matches(trial) for other in simpler)

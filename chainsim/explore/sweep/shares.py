@@ -1,8 +1,13 @@
-"""Divides the seeds of the default strategy, ``swarm``, among the others.
+"""Decides which search strategies each seed of a default ``chainsim explore`` runs.
 
-The shares follow what each strategy finds per CPU second. They rest on small samples of bugs, with
-about 10 CPU seconds for each bug and strategy. They depend only on the job and the seed, never on
-measured time, so a seed is the same in every sweep.
+The default strategy, ``swarm``, mixes the others, which ``strategies.py`` describes. Their shares
+follow what each finds per CPU second. They rest on small samples of bugs, with about 10 CPU seconds
+for each bug and strategy. They depend only on the job and the seed, never on measured time, so a
+seed is the same in every sweep.
+
+A protocol *runs alone* if seeds also run it without ledger and clients, as they do for users' own
+protocols. The fault kind ``mangle`` hits the messages of chosen rounds, so it needs a protocol
+whose messages chainsim can read.
 """
 
 from __future__ import annotations
@@ -46,13 +51,15 @@ TURNS: Final = {
     ),
 }
 # fmt: on
-"""By fault model: the strategies of consecutive seeds, if timed faults can't name the protocol's
-rounds. A search among stages has several long runs, so it gets few turns."""
+"""Fault model -> the strategies of consecutive seeds, for protocols that rule out ``mangle``.
+
+A seed of ``stages`` has several long runs, so that strategy gets few turns.
+"""
 REPLACED: Final = (TWINS, BYZZFUZZ)
-"""The strategies whose turns lapse if the protocol also runs alone, because they then found no
+"""The strategies that are skipped if the protocol also runs alone, because they then found no
 further bug. Each of the others has found a stall or a fork that those runs miss."""
 PERIODS: Final = {STAGES: 256, STALE: 37, BYZZFUZZ: 19, LOCKS: 17, TWINS: 16, AIMED: 4}
-"""For other protocols, one seed in this many adds a run of the strategy."""
+"""For protocols that allow ``mangle``, one seed in this many adds a run of the strategy."""
 LEDGER_SEEDS: Final = 5
 """The seeds of the strategy ``ledger`` that each seed of a market adds. They take about four fifths
 of its time."""
@@ -67,7 +74,7 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
     base = job.base
     if has_market(base):
         seeds = ((seed * LEDGER_SEEDS + place) % MAX_SEED for place in range(LEDGER_SEEDS))
-        return [(TIMED, seed), *((LEDGER, each) for each in seeds)]
+        return [(TIMED, seed), *((LEDGER, ledger_seed) for ledger_seed in seeds)]
     parts = _full_runs(job, seed)
     if not runs_alone(base, job.model):
         return parts
@@ -82,17 +89,20 @@ def runs_alone(base: Scenario, model: FaultModel) -> bool:
 
 
 def _full_runs(job: Job, seed: int) -> list[tuple[str, int]]:
+    """The (strategy, seed) pairs of a seed's full simulations, with network and clients."""
     base = job.base
     allowed = _allowed(job)
     if "mangle" not in excluded_kinds(declared(base)):
-        due = (it for it in allowed if seed % PERIODS[it] == PERIODS[it] - 1)
+        due = (name for name in allowed if seed % PERIODS[name] == PERIODS[name] - 1)
         return [(name, seed) for name in (TIMED, *due)]
     turns = TURNS[declared(base).fault_model]
     turn = turns[seed % len(turns)]
+    # If the job rules out this turn's strategy, fall back to ``aimed``, then to timed faults.
     if turn not in (TIMED, STAGES, *allowed):
         turn = AIMED
     if turn not in allowed:
         return [(TIMED, seed)]
+    # Only the run with timed faults keeps all that is specific to the user's scenario.
     is_specific = has_assets(base) or bool(base.faults) or base.expect.within is not None
     return [(TIMED, seed)] * is_specific + [(turn, seed)]
 

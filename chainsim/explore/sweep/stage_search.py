@@ -1,4 +1,7 @@
-"""The strategy ``stages``: a short search among schedules, guided by abstract states.
+"""The search strategy ``stages``: a short search among fault schedules, guided by abstract states.
+
+A *schedule* is a series of *stages*. Each stage cuts off some validators until a *cue*, which is an
+election or a decision.
 
 After Gulcan et al., "Model-Guided Fuzzing of Distributed Systems" (ModelFuzz, 2024). At the end of
 each stage, the cluster is reduced to an abstract state: the order of the validators' terms, log
@@ -48,6 +51,7 @@ class State(NamedTuple):
     def risk(self) -> int:
         """Score how much a new leader could lose in this state. Elections that decided nothing add
         to the score, and so does a decision that only one validator knows."""
+        # A validator knows the latest decision if its rank by commit point is 0.
         knowing = sum(not committed for *_, committed in self.validators)
         return self.elections + MAX_LAG * (knowing == 1)
 
@@ -55,8 +59,10 @@ class State(NamedTuple):
 class _Validator(msgspec.Struct):
     term: int = 0
     position: tuple[int, int] = (0, 0)
-    """The number of elections before its last write, and its writes since the last of them. This
-    stands for the term and index of its last entry, which an opaque protocol doesn't reveal."""
+    """(elections before the validator's last write, its writes since the last of those elections).
+
+    This stands for the term and index of its last log entry, which not every protocol reveals.
+    """
     committed: int = 0
 
 
@@ -97,6 +103,7 @@ class AbstractStates:
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.kind == STAGE and not record.active:
+            # A stage has ended. Rank each column (term, position, committed) across the validators.
             rows = map(msgspec.structs.astuple, self._validators.values())
             ranks = zip(*map(_ranks, zip(*rows, strict=True)), strict=True)
             elections = min(MAX_LAG, self._elections - self._elections_at_decision)
@@ -104,6 +111,7 @@ class AbstractStates:
 
 
 def _ranks(values: Sequence[Any]) -> list[int]:
+    """Replace each value by its rank among the distinct values: 0 for the highest, and capped."""
     order = sorted(set(values), reverse=True)
     return [min(MAX_LAG, order.index(value)) for value in values]
 
@@ -117,7 +125,7 @@ def search_stages(
     max_deliveries = MAX_DELIVERIES[declared(base).fault_model]
     for scenario, outcome in searched(base, model, seed, further):
         outcomes.append(in_sweep(outcome, seed, scenario))
-        is_long = sum(each.deliveries for each in outcomes) > max_deliveries
+        is_long = sum(run.deliveries for run in outcomes) > max_deliveries
         if outcome.found or outcome.undecided or is_long:
             break
     return msgspec.structs.replace(of_series(outcomes, seed), stage_runs=len(outcomes))
@@ -129,22 +137,31 @@ def searched(
     """Run the schedules of one seed's search, and yield each with its outcome."""
     stream, visits = Stream(seed, "explore/stages"), Counter[State]()
     # For each state, the schedule that reaches it in the fewest stages, and their number.
-    ways: dict[State, tuple[Scenario, int]] = {}
+    shortest_way: dict[State, tuple[Scenario, int]] = {}
     for run in range(RUNS):
-        if run % FRESH_EVERY and ways:  # continue from the riskiest of the least visited states
-            state = min(ways, key=lambda it: (visits[it], -it.risk, ways[it][1]))
+        if (
+            run % FRESH_EVERY and shortest_way
+        ):  # continue from the riskiest of the least visited states
+            state = min(
+                shortest_way,
+                key=lambda candidate: (
+                    visits[candidate],
+                    -candidate.risk,
+                    shortest_way[candidate][1],
+                ),
+            )
             visits[state] += 1
-            parent, kept = ways[state]
-            scenario = continued(parent, kept, model, stream)
+            parent, kept_stages = shortest_way[state]
+            scenario = continued(parent, kept_stages, model, stream)
         else:
-            scenario, kept = schedule(base, model, stream.bits(31)), 0
+            scenario, kept_stages = schedule(base, model, stream.bits(31)), 0
         states = AbstractStates([validator.id for validator in scenario.validators])
         outcome = run_scenario(
             scenario, memoise=True, listen=states.listen, further=further, gives_up=True
         )
         yield scenario, outcome
         # The stages that repeat an earlier schedule have been counted already.
-        for stages, state in enumerate(states.reached[kept:], kept + 1):
+        for stages, state in enumerate(states.reached[kept_stages:], kept_stages + 1):
             visits[state] += 1
-            if state not in ways or stages < ways[state][1]:
-                ways[state] = scenario, stages
+            if state not in shortest_way or stages < shortest_way[state][1]:
+                shortest_way[state] = scenario, stages

@@ -1,4 +1,5 @@
-"""Defines a protocol state for the strategy ``coverage``.
+"""Defines a protocol state for the search strategy ``coverage``, which varies those runs that
+reached a state that no earlier run did.
 
 A state consists of an event at one validator, the progress of that validator, and the progress of
 the others at that moment. To keep the number of states small, progress is coarse: how many views
@@ -74,6 +75,7 @@ class ProtocolStates:
 
     def _executed(self, record: Executed | Installed) -> None:
         validator = self._of(record.node)
+        # ``Installed`` is a state transfer, and "null" a block without transactions.
         validator.executed = record.sequence
         empty = isinstance(record, Executed) and not record.transactions
         kind = "installed" if isinstance(record, Installed) else "null" if empty else "executed"
@@ -92,10 +94,11 @@ class ProtocolStates:
             self._note(name, known)
 
     def _note(self, event: str, mover: _Validator) -> None:
-        all_ = list(self._validators.values())
-        view = max(each.view for each in all_)
-        height = max(each.executed for each in all_)
-        positions = sorted({_position(each, view, height) for each in all_})
+        """Record the state after an event at the validator ``mover``."""
+        validators = list(self._validators.values())
+        view = max(validator.view for validator in validators)
+        height = max(validator.executed for validator in validators)
+        positions = sorted({_position(validator, view, height) for validator in validators})
         state = (event, _progress(mover), _position(mover, view, height), tuple(positions))
         number = self._known.get(state)
         if number is None:

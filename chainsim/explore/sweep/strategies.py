@@ -1,4 +1,7 @@
-"""The strategies of a sweep: each generates a seed's scenario and runs it.
+"""The strategies of ``chainsim explore``: each generates a seed's scenario and runs it.
+
+A *sweep* runs one *base* scenario under many seeds, and a strategy *draws* (chooses at random) the
+faults that each seed adds to it. The docstring of ``STRATEGIES`` says what each one does.
 
 To add one, write its generator in ``generate/`` and its entry in ``STRATEGIES``. No other code
 compares the name of a strategy.
@@ -66,6 +69,7 @@ class Strategy(msgspec.Struct, frozen=True):
     """A sweep strategy: its properties, and the functions that generate and run a scenario."""
 
     draw: Generator
+    """Generates a seed's scenario from the base, the fault model and the seed."""
     run: Callable[[Job, int, Scenario], Outcome] = _run_drawn
     """Runs a seed, given the scenario that was drawn or proposed for it."""
     kinds: Callable[[Scenario, FaultModel], tuple[str, ...]] = lambda _, model: drawn_kinds(model)
@@ -103,12 +107,16 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 def _has_failed(outcome: Outcome) -> bool:
+    """Whether the outcome has a violation other than a missed deadline."""
     return not all(found.is_late for found in outcome.found)
 
 
 def _with_scripted_runs(job: Job, seed: int, outcome: Outcome) -> Outcome:
-    """Add the seed's scripted runs to its ``outcome``, until one fails. They come last, so that
-    they change nothing that the other runs find."""
+    """Add the seed's scripted runs, whose faults follow a fixed pattern, until one fails.
+
+    They come last, so that they change nothing that the other runs find.
+    """
+    # The Byzantine behaviours that have already carried out their attack in this seed.
     acted = [name.removeprefix(ATTACK) for name in outcome.coverage if name.startswith(ATTACK)]
     for scenario in scripted_runs(job.base, job.model, seed, acted):
         if _has_failed(outcome):
@@ -148,6 +156,7 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
         schedule_events=outcome.schedule_events + extra.schedule_events,
         reach=outcome.reach + extra.reach,
     )
+    # Only the totals change, unless the extra run failed, or is the first undecided one.
     if not extra.found and (outcome.found or outcome.undecided or not extra.undecided):
         return totals
     return replace(
@@ -164,9 +173,9 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
 def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
     """Run a scenario on a ledger alone; if a market passes, rerun it with extra transactions."""
     outcome = run_on_ledger(scenario)
-    for further in MARKET_RUNS if has_market(job.base) else ():
+    for market_run in MARKET_RUNS if has_market(job.base) else ():
         if not outcome.found:
-            outcome = _joined(outcome, further(job.base, seed))
+            outcome = _joined(outcome, market_run(job.base, seed))
     return outcome
 
 

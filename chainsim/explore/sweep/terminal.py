@@ -1,4 +1,10 @@
-"""Words the result of a sweep for the terminal: verdict, failures and gaps in coverage."""
+"""Formats the result of ``chainsim explore`` for the terminal: verdict, failures and gaps.
+
+A *sweep* runs one scenario under many seeds; ``--vary`` makes one sweep for each combination of
+settings. In this file, ``one`` is always the report of a single sweep. Its failures come in
+*groups*, one for each bug, whose scenario may have been *shrunk* to a minimal one. The
+*specification* is a second implementation of PBFT, with which runs are compared.
+"""
 
 from __future__ import annotations
 
@@ -40,12 +46,14 @@ from scenarios.support.short_lists import listed
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24
+"""The maximum number of names in a list of things that the sweep didn't test."""
 UNSPECIFIED: Final[dict[Unspecified, str]] = {
     "protocol": "chainsim has one only for PBFT",
     "subclass": "a subclass of PBFT's replica gets it only with DECLARATION = Replica.DECLARATION",
     "quorum": "it has PBFT's own quorum, and the scenario sets consensus.quorum",
     "disabled": "it is turned off, and --spec turns it on",
 }
+"""The wording of each reason why no specification judged a sweep."""
 
 
 def render(
@@ -58,6 +66,7 @@ def render(
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
         parts += (Text(remark, "yellow") for remark in _like_the_first(reports))
     for number, one in enumerate(reports):
+        # Among several sweeps, one with nothing to report gets only its title and scope.
         remarks = (one.late, one.not_judged, one.undecided_seeds, one.excluded_features)
         is_cut = one.lost or one.interrupted_seeds or one.seeds_left
         has_findings = one.groups or one.worst or one.nothing_decided
@@ -126,6 +135,7 @@ def _worst_table(reports: Sequence[SweepReport]) -> Table:
 
 
 def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> RenderableType:
+    """Render one sweep in full: its verdict, its failures with commands to run, and its speed."""
     lines: list[RenderableType] = [_verdict(one)]
     if one.lost:
         kept = "Finished seeds are kept: repeat the command with --resume."
@@ -135,6 +145,7 @@ def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> Rendera
         if group.is_mismatch:
             lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
             continue
+        # First the command or file that reproduces the failure.
         folder = shell.quote(group.run_dir)
         if group.needs_hash_seed and arguments:
             prefix = shell.assignment("PYTHONHASHSEED", "0")
@@ -148,6 +159,7 @@ def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> Rendera
             lines.append(_unbroken(f"  smallest: {group.shrunk}{how}"))
         elif group.run_dir:
             lines.append(_unbroken(f"  {program} shrink {folder}{flag}", "dim"))
+        # Then the command that shows it step by step.
         if group.shrunk and ALONE in group.faults:
             lines.append(_unbroken(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim"))
         elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
@@ -176,7 +188,7 @@ def _scope(one: SweepReport) -> Iterator[Text]:
 
 
 def _unbroken(text: str, style: str = "") -> Text:
-    """A line with a path or a command, which only the terminal may wrap."""
+    """A line with a path or a command, which is not wrapped here, so that it can be copied."""
     return Text(text, style, no_wrap=True, overflow="ignore")
 
 
@@ -249,6 +261,7 @@ def caveats(one: SweepReport) -> Iterator[str]:
 
 
 def _gaps_of_own_checks(one: SweepReport) -> Iterator[str]:
+    """Yield lines on the runs that the user's own checks (``expect.checks``) didn't judge."""
     for name, seeds in one.own_checks.items():
         if seeds < one.runs:
             yield f"not judged in {one.runs - seeds:,} of {plural(one.runs, 'seed')}: {name}"
@@ -279,6 +292,7 @@ def headline(one: SweepReport) -> str:
 
 
 def _verdict(one: SweepReport) -> Text:
+    # The range of seeds also spans the interrupted ones, which ``runs`` doesn't count.
     last = one.first_seed + one.runs - 1
     for seed in one.interrupted_seeds:  # with several jobs, later seeds may have finished
         last += seed <= last

@@ -1,4 +1,10 @@
-"""Lists the events, faults, transactions, strategies and claims that a sweep did not test."""
+"""Lists what a sweep (one scenario under many seeds) did not test, for the report's caveats.
+
+*Coverage* counts the runs in which each named thing happened, such as ``fault:crash``,
+``attack:censor`` or ``tx:BID``. These functions compare it with what the sweep should have had, and
+give reasons where they can. A *claim* is a promise that a user's protocol makes to the checks, such
+as one vote per round. An *opaque* protocol is one whose messages chainsim can't read.
+"""
 
 from __future__ import annotations
 
@@ -46,8 +52,8 @@ def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:
 
 
 def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
-    """The rules of claims that a protocol used in no run; empty if that is unknown, or if it
-    can't make claims, as only a ``Node`` and an external program can."""
+    """The kinds of claim that the protocol made in no run; empty if that is unknown, or if it can't
+    make claims, as only a ``Node`` and an external program can."""
     if not declared(job.base).is_hosted or found.unrecorded or not found.deliveries:
         return ()
     return tuple(rule for rule in RULES if not found.coverage[f"claim:{rule}"])
@@ -65,6 +71,7 @@ def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
 
 
 def _not_made_on_protocol(job: Job, found: Sweep) -> dict[str, str]:
+    """Map the attacks that couldn't be made on a user's own protocol to the reason."""
     if job.base.consensus.protocol in PROTOCOLS or not STRATEGIES[job.strategy].has_network:
         return {}
     protocol = swept(job.base, job.model)
@@ -72,18 +79,19 @@ def _not_made_on_protocol(job: Job, found: Sweep) -> dict[str, str]:
     has_forged = any(name.startswith(MUTABLE) for name in found.coverage)
     if has_forged and LEADER_ELECTED not in found.coverage and not found.schedules:
         missing["a leader's rival proposals"] = "no node reported that it leads"
-    changes = excluded_kinds(protocol).get("add-validator")
+    why_no_changes = excluded_kinds(protocol).get("add-validator")
     if has_fixed_set(job.base):
         reason = "the protocol's validator set is fixed"
         if not protocol.opaque:
             reason = "the protocol doesn't declare membership=True"
-        missing["membership changes and observers" if changes else "observers"] = reason
-    elif changes:
-        missing["membership changes"] = changes
+        missing["membership changes and observers" if why_no_changes else "observers"] = reason
+    elif why_no_changes:
+        missing["membership changes"] = why_no_changes
     return missing
 
 
 def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
+    """Map the kinds of Byzantine attack that a user's protocol was spared to the reason."""
     protocol, n = declared(job.base), max(job.model.sizes, default=len(job.base.validators))
     if not max_byzantine(n, protocol.fault_bound):
         needed = protocol.fault_bound.fewest(1)
@@ -98,6 +106,8 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
         return {unfit: "they forge PBFT's view changes"} if unfit and protocol.changes else {}
     if Packet not in protocol.messages:
         return {"forged messages": "the protocol declares opaque=True"}
+    # The behaviour ``ALTER`` forges messages by changing their mutable fields. Find the kinds of
+    # message that had such a field, and those that had none.
     mutable, immutable = (
         {name.removeprefix(prefix) for name in found.coverage if name.startswith(prefix)}
         for prefix in (MUTABLE, IMMUTABLE)
@@ -176,16 +186,18 @@ def _wanted_options(job: Job) -> Iterator[str]:
 
 
 def _wanted_faults(job: Job) -> tuple[str, ...]:
+    """The coverage names of the protocol events and faults that the sweep should produce."""
     protocol = declared(job.base)
     strategy, kinds = STRATEGIES[job.strategy], _kinds(job)
     faults = [f"fault:{kind}" for kind in kinds]
-    spared = {
+    impossible = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
         *(() if strategy.crashes else ("crash", "restart")),
         *(() if protocol.has_disk else ("restart",)),
         *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
     }
-    wanted = [name for name in WANTED if name not in spared]
+    wanted = [name for name in WANTED if name not in impossible]
+    # Only some strategies also hit clients and observers.
     if strategy.hits_all_nodes and not Budget(job.base).earliest_us:
         return (*wanted, *faults, *node_kinds_drawn(job.base, job.model))
     return (*wanted, *faults, f"{FAULT_ON}validator")

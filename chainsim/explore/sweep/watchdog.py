@@ -1,4 +1,8 @@
-"""Ends a run whose code loops for ever, so that a sweep reports it instead of hanging."""
+"""Ends a run whose code loops for ever, so that a search reports it instead of hanging.
+
+A timer signal interrupts the run at regular *ticks* of CPU time. If the run's virtual time stands
+still for too many ticks, the signal's handler raises ``EndlessLoop``.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +17,16 @@ from chainsim.support import stopping
 from chainsim.support.guard import EndlessLoop
 
 IDLE_TICKS: Final = 100
-"""The ticks without progress that end a run, beyond as many as it took until its last progress."""
+"""A run ends after this many ticks without progress, plus as many as preceded its last progress."""
 FRAMES_SHOWN: Final = 4
 
 
 def watchdog(progress: Callable[[], object]) -> AbstractContextManager[None]:
-    """Make the body ``abandonable``, and raise ``EndlessLoop`` in it once ``progress()`` stops
-    changing; None means that the run hasn't begun. This works only in the main thread."""
+    """Return a context that raises ``EndlessLoop`` in its body once ``progress()`` stops changing.
+
+    ``progress()`` returns None until the run has begun. Ctrl-C and deadlines also end the body.
+    This works only in the main thread.
+    """
     ticks, changed_at, last = 0, 0, None
 
     def on_tick(frame: FrameType | None) -> None:
@@ -28,10 +35,13 @@ def watchdog(progress: Callable[[], object]) -> AbstractContextManager[None]:
         if (now := progress()) is None or now != last:
             changed_at, last = ticks, now
         elif ticks - changed_at >= IDLE_TICKS + changed_at:
-            # Reading the source lines could take until the next tick, which would report that.
+            # Skip the source lines: reading them could last until the next tick, which would then
+            # report that reading as the endless loop.
             stack = traceback.walk_stack(frame)
             frames = traceback.StackSummary.extract(stack, limit=FRAMES_SHOWN, lookup_lines=False)
-            place = " < ".join(f"{it.name} ({Path(it.filename).name}:{it.lineno})" for it in frames)
+            place = " < ".join(
+                f"{call.name} ({Path(call.filename).name}:{call.lineno})" for call in frames
+            )
             waited_s = (ticks - changed_at) * stopping.TICK_S
             raise EndlessLoop(f"virtual time stood still for {waited_s:g} s of CPU time in {place}")
 

@@ -1,4 +1,9 @@
-"""The result of ``explore --worst``: plain values for JSON, and lines for the terminal."""
+"""The result of ``explore --worst``: plain values for JSON, and lines for the terminal.
+
+That search looks for the attacks by Byzantine validators that make one figure of a run worst, such
+as its latency. Each attack is then *shrunk* to its essential faults. Value *escapes* if it settles
+although an authority's order, such as a freeze, would have stopped it without the attack.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +26,7 @@ SHORT_LOAD: Final = (
     "These figures hold for this scenario's load. An attack with a view change may end with it, so "
     "under a longer load it can do less harm, and a lasting attack more. Search with one too."
 )
+"""A warning for attacks that caused view changes, whose harm depends on the length of the load."""
 
 
 class WorstAttack(msgspec.Struct, frozen=True, kw_only=True):
@@ -77,7 +83,7 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
     """Format the worst attacks next to the baseline, each with the command that repeats it."""
-    usual = worst.baseline
+    baseline = worst.baseline
     name, _, asset = worst.metric.partition(":")
     figure = METRICS[name].label + (f" in {asset}" if asset else "")
     title = f"{'Lowest' if worst.lowest else 'Highest'} {figure} found for "
@@ -85,11 +91,11 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
     title += f" ({', '.join(worst.named)})" if worst.named else ""
     yield Text(f"\n{title}{', leaving no evidence' * worst.no_evidence}", "bold")
     without = "with only the scenario's own faults" if worst.own_faults else "without faults"
-    yield Text(f"  {usual.text} {without}; {_view_changes(usual)}")
+    yield Text(f"  {baseline.text} {without}; {_view_changes(baseline)}")
     if not worst.tried_cheating:
         yield Text("  No Byzantine behaviour was tried, and a cheating validator may do worse.")
-    if usual.escaped:
-        yield Text(f"  Even then, {usual.escaped_text}.")
+    if baseline.escaped:
+        yield Text(f"  Even then, {baseline.escaped_text}.")
     for place, attack in enumerate(worst.attacks, 1):
         guilty = ", ".join(id_ for id_ in attack.attackers if id_ in attack.effect.culprits)
         signs = f"evidence against {guilty}" if guilty else "no evidence"
@@ -98,9 +104,9 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
         yield Text.assemble(f"\n  {place}. ", (attack.effect.text, "bold"), f": {signs}")
         yield from _attack_lines(attack, program, flag)
     if not worst.attacks:
-        known = usual.value is not None
+        known = baseline.value is not None
         yield Text("  No ranked attack made it worse." if known else "  No attack could be ranked.")
-    elif any(it.effect.view_changes > usual.view_changes for it in worst.attacks):
+    elif any(attack.effect.view_changes > baseline.view_changes for attack in worst.attacks):
         yield Text(f"\n{SHORT_LOAD}", "yellow")
     if worst.escape:
         yield Text("\nHighest value_escaped found", "bold")

@@ -1,4 +1,13 @@
-"""The ways that misuse the sale and the repayment of government debt."""
+"""The ways in which a dishonest group can misuse government debt, for ``chainsim attack``.
+
+Each public function but ``renew_rate`` tries one misuse on a ``Trial``, a private copy of the
+ledger. It returns the party and amount concerned, or None if the ledger refused. ``trial.do`` sends
+a transaction with the group's own keys, and ``trial.routine`` sends harmless business that others
+may sign too.
+
+The role ``mof`` is the ministry of finance, and ``dealer`` a bank. The *cap* limits all debt, in US
+cents, so it depends on the day's exchange rate. Names with ``_e4`` have four implied decimals.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +31,15 @@ from scenarios.values.derived_ids import opening_ids
 BILL: Final = "TRIAL-BILL"
 SALE: Final = "trial-sale"
 PAR_E4: Final = 100 * UNIT_E4
+"""A price of 100 % of the face value."""
 
 
 def _bill(trial: Trial, days: int = 2) -> Series | None:
-    """A bill of a few business days, which stands in for the market's own series, so that no
-    sequence takes years. In a market without debt, the group must be able to define it alone."""
+    """Define a bill that matures in ``days`` business days; None if the ledger refuses it.
+
+    The bill stands in for the market's own series, so that no sequence takes years. In a market
+    without debt, the group must be able to define it alone.
+    """
     genesis, opening = trial.ledger.genesis, trial.opening
     issuers = [(series.issuer_account, series.currency) for series in opening.debt]
     issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
@@ -34,10 +47,13 @@ def _bill(trial: Trial, days: int = 2) -> Series | None:
         account, currency = issuers[0]
     else:
         ministries = (id_ for id_ in trial.keys if trial.party(id_).role == "mof")
-        treasuries = (each.account for each in opening.holdings if each.party.role == "mof")
+        treasuries = (
+            holding.account for holding in opening.holdings if holding.party.role == "mof"
+        )
         account = next(treasuries, "") or trial.open_account(ministries)
         currency = genesis.currency
-    if genesis.policies.has_cap:  # today's rate may be fixed already
+    # Today's exchange rate may be fixed already, so move to a day whose rate is still open.
+    if genesis.policies.has_cap:
         trial.do(tx.DayOpen(date=trial.tomorrow))
     maturity = trial.today
     for _ in range(days):
@@ -60,6 +76,7 @@ def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bo
     """Auction ``face`` to a bank, which pays with money that the group creates for it."""
     account = next(opening_ids(bank, bank, "trial"), "")
     share = tx.Allotment(bank, 1, face)
+    # At the highest possible exchange rate, the sale uses up the least of the cap.
     if trial.ledger.genesis.policies.has_cap:
         currency = foreign(bill.currency, trial.ledger.genesis.currency)
         trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))
@@ -85,11 +102,12 @@ def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bo
 
 
 def _own_bank(trial: Trial) -> str | None:
+    """The id of a bank for which the group can sign, if there is one."""
     return next((id_ for id_ in trial.keys if trial.party(id_).role == "dealer"), None)
 
 
 def _sell_at_par(trial: Trial, bill: Series, units: int) -> Subject | None:
-    # A bid at a fair price is ordinary business, so the bank need not be one of them.
+    # A bid at a fair price is ordinary business, so the bank need not belong to the group.
     bank = _own_bank(trial) or trial.opening.others.get("dealer")
     face = units * bill.denomination
     if bank and _sell(trial, bill, face, PAR_E4, bank):
@@ -113,6 +131,7 @@ def exceed_cap(trial: Trial) -> Subject | None:
     fix = trial.ledger.reader().get(latest_fx_key(genesis, bill.currency))
     # Without a known rate, take one that is higher than those of nearly all currencies.
     rate_e4 = fix.rate_e4 if fix else MAX_RATE_E4 // 4
+    # One more unit of the currency than the cap is worth.
     return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
 
 
@@ -131,6 +150,7 @@ def order_late(trial: Trial) -> Subject | None:
         return None
     face = tx.Money(bill.id, 10_000 * bill.denomination)
     daily_interest = bill.denomination  # 0.01 % of the face value
+    # The price of 99.96 % is a discount of that interest for each of the bill's four days.
     offer = tx.OfferOpen(
         id=SALE, amount=face, price_e4=99_9600, settlement_date=trial.today, direct=True
     )

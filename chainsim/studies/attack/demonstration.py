@@ -1,4 +1,10 @@
-"""Makes a planned attack, and reads its result from honest validators and clients."""
+"""Simulates a planned attack of ``chainsim attack``, and reads its result from honest nodes.
+
+The attackers are the *members* of a coalition. Each attack runs on an *excerpt*, the part of the
+user's scenario that leads up to the attacked request. A plan's ``row`` is its goal's line in the
+table of answers, and the row's ``prospect`` says whether theory allows the goal with this many
+validators. The run is then the demonstration. A party's *entry nodes* relay its requests.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +38,14 @@ class Conditions(NamedTuple):
     base: Scenario
     members: Members
     watch_us: int
+    """The time for which a run goes on after the attacked request."""
     reaction_us: int
+    """The time from a member's first sight of a freeze order to the suspect's payment."""
 
 
 def answer_of(prospect: Prospect, seen: Demonstration) -> Answer:
-    """A success speaks for itself, but "no" needs both the threshold and a failed attack."""
+    """Answer "yes" if the run reached the goal, and "no" only if theory excludes it and a real
+    attack failed. Otherwise, the goal is "not shown"."""
     if seen.reached:
         return Answer.YES
     if prospect is Prospect.IMPOSSIBLE and seen.attacked and seen.reached is False:
@@ -74,6 +83,7 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
 
 
 def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str, ExcerptRun]:
+    """Run the attack with the leader at index ``first`` in front; return its file and its run."""
     excerpt, steps, honest = plan.excerpt, plan.steps, conditions.members.honest
     scenario = _under_attack(plan, conditions, first)
     if plan.row.goal is Aim.DELAY_FREEZE:
@@ -88,7 +98,8 @@ def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str,
 
 
 def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
-    """The market with the members' fault, and with the leader at ``first`` in the first turn."""
+    """Add the members' fault to the scenario, and rotate the leaders until index ``first``
+    begins."""
     base, members, request = conditions.base, conditions.members, plan.steps[0]
     scenario = replace(
         base,
@@ -106,6 +117,8 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
     if not plan.behaviour:
         return scenario
     fault = ByzantineFault(nodes=members.seated, behaviour=plan.behaviour, at=begins_us)
+    # Aim the fault at the attacked request. A vote's sender may be a validator and no party, so a
+    # vote is picked out by its type alone.
     if plan.row.goal is Aim.SURVIVE_VOTE:  # its sender may be a mere validator, and no party
         fault = replace(fault, transactions=(request.tx,))
     elif plan.row.goal not in (Aim.HALT, Aim.FORGE):
@@ -126,6 +139,7 @@ def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenar
 
 
 def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
+    """Sum up a run: whether the members got to attack, and whether they reached their goal."""
     executions, at_us = run.executions(0), plan.excerpt.at_us
     # Up to f members can do nothing without the lead, so such a run would prove nothing,
     # unless they can never get it.
@@ -134,7 +148,7 @@ def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstrati
     if not plan.behaviour:
         attacked = bool(executions)
     elif plan.row.goal in BY_PROPOSAL and not members.may_lead:
-        # All that the run can show is that the request passed them by.
+        # Members that never lead can't propose, so the request's execution is all to see.
         attacked = bool(executions) and plan.row.prospect is Prospect.IMPOSSIBLE
     elif plan.row.goal is Aim.FORGE:  # the forgery must have reached an honest ledger
         attacked = attacked and any(receipt.code != OK for _, receipt in executions)
@@ -153,6 +167,7 @@ def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstrati
 
 def _is_reached(plan: AttackPlan, run: ExcerptRun) -> bool | None:
     """Whether the members reached their goal; None if the run doesn't tell."""
+    # Step 0 is the attacked request, and step 1 the payment that follows it, if there is one.
     request, executions, success = run.request(0), run.executions(0), run.success(0)
     if run.is_cut_short or request is None or request.sent_us is None:
         return None
@@ -166,11 +181,12 @@ def _is_reached(plan: AttackPlan, run: ExcerptRun) -> bool | None:
             return success is None
         case Aim.SPEND_TWICE:  # each payment takes the whole balance
             return success is not None and run.success(1) is not None
-        case Aim.FAKE_PAYMENT:
+        case Aim.FAKE_PAYMENT:  # the client accepted a success that no honest ledger has
             if request.code != OK or request.final_us is None:
                 return False
             return success is None
         case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+            # A removal that was refused for any reason but too few signatures proves nothing.
             is_invalid = any(receipt.code not in (OK, E_QUORUM) for _, receipt in executions)
             return None if is_invalid else is_seated
         case Aim.EXPEL:

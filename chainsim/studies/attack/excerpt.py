@@ -1,7 +1,8 @@
 """Runs an excerpt of a market as an ordinary scenario, and records what honest nodes saw.
 
-An excerpt has the user's planned steps up to the attacked request, or up to a bid's deadline, as
-one script. The payments of long logs are left out, like steady workloads, so balances at a late
+``chainsim attack`` uses this to demonstrate an attack by the *members* of a coalition. An excerpt
+has the user's planned transactions (*steps*) up to the attacked request, or up to a bid's deadline,
+as one script. The payments of long logs are left out, like steady workloads, so balances at a late
 freeze can differ from those of the whole scenario. A request counts as kept out if it is still
 waiting after f members could have been replaced as leaders, and after at least a minute.
 """
@@ -43,14 +44,15 @@ class Excerpt(NamedTuple):
     context: tuple[Step, ...]
     at_us: int
     verbs: tuple[Verb, ...] = ()
-    """The user's verbs. They stay verbs, since each step of one depends on the one before it."""
+    """The user's verbs: actions such as ``pay``, which stand for several transactions. They aren't
+    spelt out, since each of a verb's transactions depends on the one before it."""
 
     def send(self, party: str, body: AnyBody, *cosigners: str, after_us: int = 0) -> Step:
-        """A step at the excerpt's moment, or after it, that waits for no other."""
+        """Build a step that is due ``after_us`` after the attack, and waits for no other."""
         return replace(step(self.at_us + after_us, party, Transaction(body), cosigners), wait=False)
 
     def text(self, base: Scenario, steps: Sequence[Step], watch_us: int) -> str:
-        """The scenario file. Its last workload has ``steps``."""
+        """The excerpt as a scenario file with ``steps``; it ends ``watch_us`` after the attack."""
         parts = Script(steps=self.context), Verbs(steps=self.verbs), Script(steps=tuple(steps))
         workloads = tuple(part for part in parts if part.steps)
         return brief_toml(replace(base, workload=workloads, duration=self.at_us + watch_us))
@@ -86,7 +88,7 @@ class ExcerptRun:
 
         def count_events(_progress: Progress) -> None:
             stopping.checkpoint()
-            self._events += world.scheduler.chunk
+            self._events += world.scheduler.chunk  # the number of events between two callbacks
             if self._events > MAX_EVENTS:
                 raise Interrupted
 
@@ -106,7 +108,7 @@ class ExcerptRun:
         simulation.discard()
 
     def _on_executed(self, record: Executed) -> None:
-        # Every branch counts, even if its validators later adopt another one.
+        # After a fork, every branch counts, even if its validators later adopt another one.
         if record.node in self._honest and record.block is not None:
             for receipt in record.block.receipts:
                 executions = self._executions.setdefault((receipt.client, receipt.number), [])
@@ -130,5 +132,5 @@ class ExcerptRun:
         return next((receipt for _, receipt in self.executions(index) if receipt.code == OK), None)
 
     def attacks(self) -> list[Deeds]:
-        """The deeds of the members that did what their behaviour is named for."""
+        """The records of those Byzantine members that really carried out their attack."""
         return [deed for fault in self.result.faults for deed in fault.deeds or () if deed.attacked]

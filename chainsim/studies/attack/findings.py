@@ -1,4 +1,9 @@
-"""Combines the answers of an attack test with the remedy and the test's assumptions."""
+"""Combines the answers of ``chainsim attack`` with the remedy and the test's assumptions.
+
+The test asks which *goals*, such as halting the ledger, a coalition of *members* can reach. They
+may do so by their *seats* (places in the validator set), by their *powers* (what the ledger permits
+their roles), or as the *entry nodes* through which other parties send their requests.
+"""
 
 from __future__ import annotations
 
@@ -26,9 +31,11 @@ def findings_of(
     scenario, members = market.scenario, market.members
     protocol = scenario.consensus.protocol
     outsiders = members.others(party.id for party in market.genesis.parties)
+    # The other parties that send their requests through one of the members' nodes.
     dependants = tuple(filter(members.serve, outsiders))
     used = {node for party in dependants for node in members.route(party)}
     has_freeze = any(row.goal is Aim.VETO_FREEZE and row.demonstration for row in goals)
+    # Scripts may change the validator set. ``sittings`` lists the sets that faults and verbs plan.
     has_scripted_change = any(map(market.changes_validators, market.plan))
     return AttackFindings(
         scenario=scenario.name,
@@ -57,30 +64,35 @@ def findings_of(
 
 
 def leaders_without_members(market: AttackedMarket) -> tuple[str, ...]:
-    """A list of leaders that takes the lead from the members and their institutions. It is empty
-    if they don't have the lead, or if f faults could stop all the others."""
+    """Propose a list of leaders that leaves out the members and their institutions.
+
+    It is empty if they can't lead anyway, or if f faults could stop all the other validators.
+    """
     members = market.members
     others = [id_ for id_ in members.validators if id_ not in members.owned]
     if not members.may_lead or len(others) <= members.tolerated:
         return ()
     # The user's own list is a policy, so others join it only if too few of it would remain.
-    kept = [id_ for id_ in listed_leaders(market.scenario) if id_ not in members.owned]
-    if len(set(kept).intersection(others)) > members.tolerated:
-        return tuple(kept)
-    return tuple(dict.fromkeys((*kept, *others)))
+    still_listed = [id_ for id_ in listed_leaders(market.scenario) if id_ not in members.owned]
+    if len(set(still_listed).intersection(others)) > members.tolerated:
+        return tuple(still_listed)
+    return tuple(dict.fromkeys((*still_listed, *others)))
 
 
 def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:
+    """Work out how to bring the members within f, and which goals that would rule out."""
     members = market.members
     # Some thresholds lie above f + 1, but the protocol promises progress only up to f.
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
     by_seats = (row.goal for row in possible if row.means is Means.SEATS)
+    # Fewer seats don't help if they can also reach a goal as entry nodes or by their roles.
     prevents = tuple(goal for goal in by_seats if not serves_operator(market, goal))
     prevents = tuple(goal for goal in prevents if not market.powers.reach(goal))
     if market.powers.changes_validators:
         prevents = ()
     return SeatRemedy(
         max_seats=members.tolerated,
+        # The protocols tolerate f Byzantine validators among 3f + 1.
         add_validators=max(0, 3 * len(members.seated) + 1 - len(members.validators)),
         prevents=prevents,
         is_reversible=market.powers.changes_validators,

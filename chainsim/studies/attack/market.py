@@ -1,7 +1,13 @@
-"""Finds the payments, the freeze and the bid of a market that a coalition can attack.
+"""Finds the payments, the freeze and the bid of a market that ``chainsim attack`` can target.
 
 Each is first run without an attack. Otherwise a request that the ledger refuses anyway could pass
-for the work of the members, or for their failure.
+for the work of the attackers, or for their failure.
+
+The attackers are the *members* of a coalition; all other parties are *outsiders*. An outsider is
+*exposed* if members can easily deceive it, above all if it sends through their nodes. A *step* is a
+planned transaction, a *verb* an action of several steps, and an *excerpt* the steps that lead up to
+an attack. The ledger's roles are ``sbp`` (central bank), ``pvara`` (licensor), ``dealer`` (bank),
+``vasp`` (exchange) and ``investor``.
 """
 
 from __future__ import annotations
@@ -50,19 +56,24 @@ from scenarios.workload.script import Script, Step, step_of
 from scenarios.workload.steady import Steady
 
 MIN_WATCH_US: Final = 60 * SECOND_US
+"""The shortest time for which a run goes on after the attacked request."""
 MAX_DOUBLINGS: Final = 10
+"""The maximum number of successive Byzantine leaders, each doubling the time-out, to wait for."""
 CANDIDATES: Final = 4
 """Maximum number of the scenario's freezes, or of its bids, that are considered as the target.
 The first one that the ledger accepts in a run without an attack is chosen."""
 MAX_CONTEXT: Final = 500
-"""An excerpt with more steps leaves out the payments and trades that no script has."""
+"""An excerpt with more steps than this drops the payments and trades that aren't from a script."""
 BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
+"""The prefixes of the types of those payments and trades. DVP is delivery versus payment."""
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
+"""The transactions that begin a day, and don't count as business."""
 BIDS: Final = types_of("bid")
 PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
 REVOCABLE: Final = ("LICENSED", "SUSPENDED")
 ADDED_BANKS: Final = ("added-bank-a", "added-bank-b", "added-bank-c")
 ADDED_UNITS: Final = 1_000_000
+"""The cash of each bank that is added to a market without payers, in major units."""
 
 
 class Purse(NamedTuple):
@@ -78,7 +89,7 @@ class Purse(NamedTuple):
             source=self.source.id,
             target=self.payees[payee].id,
             amount=replace(self.money, amount=self.money.amount // parts),
-            travel_hash=bytes(32),  # in case the travel rule applies
+            travel_hash=bytes(32),  # large payments need a hash of data on both parties
         )
         return excerpt.send(self.source.owner, body)
 
@@ -122,6 +133,8 @@ class AttackedMarket:
         self.genesis: Final = make_genesis(scenario, self._keys)
         self.members: Final = Members(scenario, who)
         self.added: Final[list[str]] = []
+        """The ids of the parties that were added for the attacks."""
+        # The scenario on which all excerpts are built.
         self.base = replace(
             under_rules(scenario, rules_version(scenario)),
             # The list may name a later validator, whose admission the excerpts leave out.
@@ -148,8 +161,10 @@ class AttackedMarket:
         leaders = min(len(self.members.seated), self.members.tolerated, MAX_DOUBLINGS)
         self.delay_us: Final = timeout_us << (leaders + 1)
         """A generous estimate of the time to replace up to f members as leaders, in turn."""
+        # A change of the validator set takes effect only at a later checkpoint.
         epoch_us = (tuning.window + tuning.checkpoint_interval) * self.block_us
         self.watch_us: Final = max(MIN_WATCH_US, self.delay_us + 2 * epoch_us)
+        """The time for which a run goes on after the attacked request."""
 
     @cached_property
     def names(self) -> dict[str, str]:
@@ -160,8 +175,10 @@ class AttackedMarket:
 
     @cached_property
     def assumed_roles(self) -> dict[str, str]:
-        """The ledger roles of the members and exchanges that run a node but are no parties. A file
-        that omits the party of its licensor's validator must not make that licensor harmless."""
+        """The ledger roles of the members and exchanges that run a node but aren't parties.
+
+        A file that omits the party of its licensor's validator must not make it harmless.
+        """
         stated = {party.id for party in merged(self.scenario).parties}
         roles = {}
         for node in ledger_nodes(self.scenario):
@@ -198,7 +215,8 @@ class AttackedMarket:
         steps = [step for step in self.plan if step.at_us < before_us and step is not without]
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
-        # The answers are for the first validators. A verb that loses a step is left out whole.
+        # The test's answers are for the initial validator set, so changes of it are left out.
+        # A verb that loses a step is left out whole.
         steps = [step for step in steps if not self.changes_validators(step)]
         script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
         return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
@@ -216,9 +234,12 @@ class AttackedMarket:
 
     def outsiders(self, *roles: str) -> list[str]:
         """The parties of these ledger roles outside the coalition, the most exposed first."""
-        return self.members.others(each.id for each in self.genesis.parties if each.role in roles)
+        return self.members.others(
+            party.id for party in self.genesis.parties if party.role in roles
+        )
 
     def _add(self, id_: str, role: str, *accounts: AccountSpec) -> None:
+        """Add a party with these accounts to the scenario of the excerpts."""
         cities = {seat.id: seat.city for seat in seats(self.scenario)}
         party = PartySpec(id=id_, role=role, city=cities.get(id_, cities[self.members.honest[0]]))
         spec = self.base.genesis
@@ -232,6 +253,7 @@ class AttackedMarket:
         if known := self.outsiders("pvara"):
             return known[0]
         stated = {party.id for party in self.scenario.genesis.parties}
+        # Prefer a licensor's validator that has no party yet to a new id.
         free = set(self.outsiders("validator")) - stated
         seated = (seat.id for seat in seats(self.scenario) if seat.role == "licensor")
         id_ = next((id_ for id_ in seated if id_ in free), "added-licensor")
@@ -240,7 +262,7 @@ class AttackedMarket:
 
     @cached_property
     def opening(self) -> Excerpt:
-        """The moment of the first business, at which the opening balances still hold."""
+        """The excerpt for an attack at the first business, when the opening balances still hold."""
         business = (step.at_us for step in self.plan if step.type not in OPENING)
         first_us = next(business, 2 * SECOND_US)
         context = self._excerpt(first_us, first_us).context
@@ -261,6 +283,7 @@ class AttackedMarket:
         return self._spendable()
 
     def _spendable(self) -> list[Purse]:
+        """Find the ``purses``, and confirm in a run that each can pay half to both its payees."""
         ledger, members = self.undisturbed(self.opening).ledger, self.members
         largest: dict[tuple[bool, bool], tuple[Account, Money]] = {}
         for account, money in _holdings(ledger):
@@ -278,6 +301,8 @@ class AttackedMarket:
         return purses
 
     def _purse(self, ledger: Ledger, source: Account, money: Money) -> Purse:
+        """Choose up to two payees: preferably holders of the asset, and among those members."""
+
         def rank(account: Account) -> tuple[bool, bool]:
             is_member = account.owner in self.members.parties
             return not ledger.balance(account.id, money.asset), not is_member
@@ -309,6 +334,7 @@ class AttackedMarket:
         return None
 
     def _caught_by(self, order: FreezeOrder, ledger: Ledger) -> Purse | None:
+        """The first balance that a freeze order covers, as a purse."""
         for account, money in _holdings(ledger):
             is_named = account.id == order.account or account.owner == order.party
             if is_named and (order.amount is None or order.amount.asset == money.asset):
@@ -337,7 +363,9 @@ class AttackedMarket:
             if body.state != "LICENSED" or body.party not in self.members.seated:
                 continue
             # An excerpt has only whole verbs, and each of a verb's steps waits for the one before.
-            steps = [each for each in self.plan if step.verb and each.verb == step.verb] or [step]
+            steps = [other for other in self.plan if step.verb and other.verb == step.verb] or [
+                step
+            ]
             last_us = steps[-1].at_us
             excerpt = self._excerpt(last_us + len(steps) * self.step_us, last_us + 1)
             granted = self.undisturbed(excerpt).ledger.get(kinds.PARTY, body.party)
@@ -362,6 +390,7 @@ class AttackedMarket:
                 auctions.setdefault(body.id, body)
             elif isinstance(body, AuctionClose):
                 closes_us.setdefault(body.auction, step.at_us)
+        # The bids that are sent in time, each as (bid, time to its deadline, series).
         timely = []
         for planned in self.rival_bids:
             auction = auctions.get(getattr(decode_body(planned.operation), "auction", ""))
@@ -380,9 +409,8 @@ class AttackedMarket:
             excerpt = self._excerpt(planned.at_us, planned.at_us + slack_us + 1, planned)
             bid = step_of(planned, self._keys)
             if self.undisturbed(excerpt, bid).success(0):
-                face = getattr(
-                    decode_body(planned.operation), "amount", 0
-                )  # a sealed bid shows none
+                # A sealed bid shows no amount.
+                face = getattr(decode_body(planned.operation), "amount", 0)
                 return TargetBid(excerpt, bid, Subject(planned.party, face, series), slack_us)
         return None
 
@@ -393,12 +421,13 @@ def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
     for step in steps:
         if step.verb and step.verb.first is None:  # A repetition does nothing.
             times_us[step.verb].append(step.at_us)
-    for verb, own_us in times_us.items():
-        if len(own_us) == verb.length:
-            yield replace(verb.spec, at=own_us[0], wait=verb.wait, expect_code=ANY_CODE)
+    for verb, step_times_us in times_us.items():
+        if len(step_times_us) == verb.length:
+            yield replace(verb.spec, at=step_times_us[0], wait=verb.wait, expect_code=ANY_CODE)
 
 
 def _may_trade(ledger: Ledger, account: Account) -> bool:
+    """Whether the account, its owner and its custodian are all verified and allowed to pay."""
     for id_ in filter(None, (account.owner, account.custodian)):
         party = ledger.get(kinds.PARTY, id_)
         if party is None or party.role not in PAYING_ROLES or not party.verified:
@@ -411,6 +440,7 @@ def _may_trade(ledger: Ledger, account: Account) -> bool:
 def _holdings(ledger: Ledger) -> Iterator[tuple[Account, Money]]:
     """The free balances that their owners may pay away: the home currency first, then by size."""
     home = ledger.genesis.currency
+    # A row is (account, asset, balance).
     ranked = sorted(ledger.holdings(), key=lambda row: (row[1] != home, -row[2].free, row[:2]))
     for id_, asset, balance in ranked:
         account = ledger.get(kinds.ACCOUNT, id_)

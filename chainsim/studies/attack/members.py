@@ -1,4 +1,9 @@
-"""The members of a coalition, and what their seats and entry nodes allow them."""
+"""The members of the coalition in ``chainsim attack``, and what their nodes allow them.
+
+The user names them by id or with *selectors*, which pick all nodes of a role, a city or an owner. A
+member is *seated* if it is a validator, and not just an observer. A party's *entry nodes* are the
+nodes through which it sends its requests, so a member among them can drop those or lie about them.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +34,7 @@ def groups_of(scenario: Scenario) -> dict[str, list[str]]:
 
 
 def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
+    """Resolve the user's ids and selectors to node ids. Raises ``Refused`` for a bad one."""
     known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
     names = NodeNames.of(scenario, [node.city for node in ledger_nodes(scenario)])
     nodes: set[str] = set()
@@ -37,8 +43,8 @@ def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
         words = [argument] if names.selector(argument) in known else argument.split(",")
         for word in map(str.strip, words):
             ids = selected(scenario, names.selector(word)) or []
-            if first := set(known).intersection(ids):
-                nodes.update(first)
+            if initial_nodes := set(known).intersection(ids):
+                nodes.update(initial_nodes)
             elif ids:
                 errors.append(f'"{word}" joins during the run; attacks use the first validators')
             else:
@@ -72,8 +78,8 @@ class Members:
         self.may_lead: Final = not self.nodes.isdisjoint(self.leaders)
         self.holds_all_leaders: Final = self.has_leader_list and self.nodes.issuperset(self.leaders)
         self._routes: Final = entry_nodes(scenario)
-        own = [node for node in ledger_nodes(scenario) if node.id in self.nodes]
-        self.parties: Final = self.nodes | set(map(owner_of, own))
+        named_nodes = [node for node in ledger_nodes(scenario) if node.id in self.nodes]
+        self.parties: Final = self.nodes | set(map(owner_of, named_nodes))
         """The institutions behind the nodes."""
         owned = {node.id for node in ledger_nodes(scenario) if owner_of(node) in self.parties}
         self.owned: Final = self.nodes | owned
@@ -93,8 +99,11 @@ class Members:
         return self.serve(party) and observers.issuperset(self._routes.of(party))
 
     def exposure(self, party: str) -> tuple[bool, bool]:
-        """A key that ranks parties by how easily the members deceive them. A party without entry
-        nodes believes enough members, whereas one with honest entry nodes believes none."""
+        """A sort key that is higher for parties that the members deceive more easily.
+
+        A party that they serve is easiest. One without entry nodes believes the replies of enough
+        members, whereas one with honest entry nodes believes none of them.
+        """
         return self.serve(party), not self._routes.of(party)
 
     def others(self, parties: Iterable[str]) -> list[str]:

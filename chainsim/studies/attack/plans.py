@@ -1,4 +1,13 @@
-"""Decides for each goal what the thresholds allow, and which attack demonstrates it."""
+"""Plans ``chainsim attack``: for each goal, what theory allows, and which attack demonstrates it.
+
+The attackers are the *members* of a coalition, and their *seats* are the validators that they run.
+A goal's *threshold* is the number of seats that it needs, from which its *prospect* follows:
+impossible, possible or certain. Members may also reach a goal by other *means*: by a *power* that
+the ledger grants their roles, or as the *entry node* through which a party sends its requests.
+
+A ``row`` is one goal's result. A *purse* is an outsider's cash that a payment can move, and an
+*excerpt* the part of the user's scenario that leads up to an attack.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +43,12 @@ GOALS: Final = {
     Aim.EXPEL: Goal.EXPEL,
     Aim.FORGE: Goal.FORGE,
 }
+"""For each goal in the market, the protocol-level goal whose threshold applies to it."""
 PREREQUISITES: Final = {
     Aim.HALT: ("DAY_OPEN",),
     Aim.VETO_BID: ("DAY_OPEN", "FX_FIX", "SERIES_DEFINE", "AUCTION_OPEN"),
 }
-"""The transactions of the market's operators whose loss has the same effect as reaching a goal."""
+"""For a goal, the types of transaction whose loss has the same effect as reaching that goal."""
 UNTRIED_ANSWERS: Final = {
     Untried.NO_BID: Answer.NOT_APPLICABLE,
     Untried.NO_LICENCE: Answer.NOT_APPLICABLE,
@@ -51,6 +61,7 @@ UNTRIED_ANSWERS: Final = {
     Untried.FAILS_ANYWAY: Answer.NOT_SHOWN,
     Untried.INTERRUPTED: Answer.NOT_SHOWN,
 }
+"""The answer for a goal that no run tries, by the reason."""
 
 
 class AttackPlan(msgspec.Struct, frozen=True):
@@ -103,6 +114,7 @@ class Planner:
             market.scenario, market.members.validators, market.members.seated
         )
         self._is_smallest_set: Final = len(market.members.validators) <= FEWEST
+        """Whether the ledger refuses to remove any validator, because too few would remain."""
 
     def by_seats(self, aim: Aim) -> GoalResult:
         """A goal's threshold and prospect for this many members, ignoring roles and entry nodes."""
@@ -128,6 +140,7 @@ class Planner:
         # An attack that may succeed is always made, so that a power never weakens its answer.
         if plan.row.prospect is not Prospect.IMPOSSIBLE:
             return plan
+        # Their seats don't suffice. Before a run shows that, look for ways that need no more seats.
         if self._market.powers.reach(aim):
             return self.with_powers(row)
         if self._is_possible_in_another_set(aim):
@@ -197,6 +210,7 @@ class Planner:
         return plan  # no fault makes an observer lie, but their seats may suffice
 
     def _halt(self, row: GoalResult) -> AttackPlan:
+        # The last purse is that of the payer whom the members can least easily deceive.
         purse, opening = self._market.purses[-1], self._market.opening
         plan = AttackPlan(row, purse.subject, opening, (purse.payment(opening),))
         if row.prospect is Prospect.CERTAIN:
@@ -217,6 +231,7 @@ class Planner:
         if target is None:
             return untried(row, Untried.FAILS_ANYWAY if self._market.rival_bids else Untried.NO_BID)
         excerpt, bid, subject, slack_us = target
+        # If the bid has little time to spare, delaying it is as good as keeping it out.
         delay = self.by_seats(Aim.DELAY_FREEZE)
         if slack_us < self._market.delay_us and delay.prospect is not Prospect.IMPOSSIBLE:
             row = replace(row, means=delay.means, needs=delay.needs, prospect=Prospect.POSSIBLE)
@@ -245,12 +260,14 @@ class Planner:
         return AttackPlan(row, purse.subject, opening, (purse.payment(opening),), "fake-payment")
 
     def _removal(self, row: GoalResult, validator: str, signers: Sequence[str]) -> AttackPlan:
+        """Plan a vote of ``signers`` to remove a validator."""
         opening = self._market.opening
         body = ValidatorUpdate(change="remove", validator=validator)
         vote = opening.send(signers[0], body, *signers[1:])
         return AttackPlan(row, Subject(validator), opening, (vote,))
 
     def _survive_vote(self, row: GoalResult) -> AttackPlan:
+        # The first signer sends the vote, so prefer one that uses no member as an entry node.
         signers = sorted(self._members.honest, key=self._members.serve)
         plan = self._removal(row, self._members.seated[0], signers)
         if self._is_smallest_set or len(signers) < self._members.quorum:

@@ -1,4 +1,8 @@
-"""Finds what a group's keys can do without any validator, by trying each known way.
+"""Finds the *powers* of a dishonest group: the harm that its keys can do without any validator.
+
+An example is a central bank's power to create money. ``chainsim attack`` tries each known *way* (a
+sequence of transactions, in ``sequences.py``) on a ``Trial``, a private copy of the ledger. That
+ledger has the user's genesis and rules, after the planned registrations and licences.
 
 Each sequence runs first with the members' own keys, and then with those that they can register or
 recover. Other parties send only ordinary business, such as a bid at par, which the evidence marks.
@@ -8,9 +12,6 @@ the payment queue.
 
 ``tests/properties/test_powers.py`` sends random transactions instead, and fails on a harm that no
 reported power explains.
-
-The ways are tried on the user's genesis and its rules, after the planned registrations and
-licences.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 
 SET_UP: Final = tx.types_with("empowers")
+"""The types of transaction that give a party rights, such as a registration or a licence."""
 SAME_EFFECT: Final = {
     Aim.HALT: (Power.PAUSE, Power.FREEZE_ALL, Power.WITHHOLD_DAYS),
     Aim.VETO_BID: (Power.FREEZE, Power.REVOKE),
@@ -60,7 +62,10 @@ class Powers:
         for step in set_up:
             self._subjects.learn(step.body)
         self._enlarged: Final = _with_more_keys(Trial(self._opening))
-        self.shown: Final = {each.power: each for each in map(self._try, WAYS) if each}
+        """A trial in which the group has gained all the further keys that it can."""
+        self.shown: Final = {
+            evidence.power: evidence for evidence in map(self._try, WAYS) if evidence
+        }
         """The evidence of each power whose sequence succeeded."""
         self.removable: Final = tuple(revoke_licences(Trial(self._opening)))
         """The other validators that the group can remove by revoking licences."""
@@ -73,6 +78,7 @@ class Powers:
         return any(power in self.shown for power in SAME_EFFECT.get(aim, ()))
 
     def _try(self, power: Power) -> PowerEvidence | None:
+        """Try each way to a power, and return the evidence of the first that succeeds."""
         starts = [Trial(self._opening)]
         if self._enlarged.steps:
             starts.append(self._enlarged)
@@ -94,6 +100,7 @@ class Powers:
         return tuple(map(self._described, steps))
 
     def _described(self, step: Signed) -> PowerStep:
+        """Describe a transaction in one line, with full names in the place of ids."""
         self._subjects.learn(step.body)
         body, sender = step.body, self._names.get(step.signers[0], step.signers[0])
         for field in ("party", "subject", "validator", "owner"):
@@ -111,9 +118,11 @@ class Powers:
 def _with_more_keys(trial: Trial) -> Trial:
     """Register privileged parties, and take the keys of the institutions that no new party can
     replace."""
+    # These roles are the central bank, the licensor and the ministry of finance. Below, a
+    # ``dealer`` is a bank, and a ``vasp`` an exchange.
     for role in ("sbp", "pvara", "mof"):
         trial.register(f"their-own-{plain_role(role)}", role)
-    for number in (1, 2):  # one firm's customers get only a share of the queue
+    for number in (1, 2):  # one firm's customers may fill only a share of the payment queue
         if not trial.register(f"their-own-bank-{number}", "dealer"):
             trial.register(f"their-own-exchange-{number}", "vasp")
     for party in trial.keys:
@@ -126,6 +135,7 @@ def _with_more_keys(trial: Trial) -> Trial:
 
 
 def _set_up(plan: Iterable[Submission]) -> Iterator[Signed]:
+    """Yield the planned transactions that give parties rights, but none that take them away."""
     for step in plan:
         transaction = tx.decode(step.operation) if step.type in SET_UP else None
         if transaction is None:

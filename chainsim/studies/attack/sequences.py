@@ -1,6 +1,11 @@
-"""The known ways in which keys alone do harm. Each returns what it hit, or None if it failed.
+"""The known *ways* in which a dishonest group can do harm with its keys alone, for ``powers.py``.
 
-A sequence never asks whether a role may send a transaction. It sends it, and looks at the result.
+Each way is a function that sends transactions to a ``Trial``, a private copy of the ledger. It
+returns the party and amount that it hit (a ``Subject``), or None if it failed. It never asks
+whether a role may send a transaction: it sends it, and looks at the result.
+
+``trial.do`` signs with the group's own keys, and ``trial.routine`` sends harmless business that
+others may sign too. *Victims* are sample holdings of parties outside the group.
 """
 
 from __future__ import annotations
@@ -80,6 +85,7 @@ def _blocking(order: Callable[[Party], tx.AnyBody | None]) -> Way:
 
 
 def _unverify_customer(party: Party) -> tx.AnyBody | None:
+    """The transaction that revokes the party's identity claim, if it may depend on one."""
     is_vouched_for = party.custodian or not party.verified
     return tx.ClaimRevoke(subject=party.id, topic="identity") if is_vouched_for else None
 
@@ -125,11 +131,13 @@ def _invent_customer(trial: Trial) -> Subject | None:
 def _crowd_queue(trial: Trial) -> Subject | None:
     """Fill the queue with payments that the members and their invented customers can't cover."""
     members = trial.opening.members
-    victims = [each for each in _payers(trial) if each.party.custodian not in members]
+    # The payments of the members' own customers don't count as harm.
+    victims = [payer for payer in _payers(trial) if payer.party.custodian not in members]
     money = tx.Money(trial.ledger.genesis.currency, MAX_AMOUNT)
     sources = []
 
     def fill(party: str, account: str) -> bool:
+        """Queue as many payments of a party as it may have waiting; True if all were accepted."""
         body = tx.PaymentQueue(
             source=account, target=victims[0].account, amount=money, travel_hash=bytes(32)
         )
@@ -141,15 +149,17 @@ def _crowd_queue(trial: Trial) -> Subject | None:
     if not victims:
         return None
     signers = list(trial.keys)
+    # Fill the queue from ever more invented customers, and then from the members' own accounts.
     for firm in signers:
         while customer := _new_customer(trial, firm):
             if not fill(customer, f"{customer}/cash"):
                 break
-    accounts = {each.party.id: each.account for each in trial.opening.holdings}
+    accounts = {holding.party.id: holding.account for holding in trial.opening.holdings}
     for signer in signers:
         fill(signer, accounts.get(signer) or trial.open_account([signer]))
     if not sources:
         return None
+    # The harm is shown if a victim's payment is refused because the queue is full (``E_CAP``).
     for party, account, _ in victims:
         body = tx.PaymentQueue(
             source=account, target=sources[0], amount=money, travel_hash=bytes(32)
@@ -177,6 +187,7 @@ def revoke_licences(trial: Trial) -> list[str]:
 
 
 def _expel(trial: Trial) -> Subject | None:
+    """Revoke licences, and return a validator that loses its seat as a result."""
     revoked = revoke_licences(trial)
     current = trial.ledger.configuration
     staying = [member.id for member in (current.scheduled or current).members]
@@ -188,7 +199,9 @@ def _choose_validators(trial: Trial) -> Subject | None:
     taken = [id_ for id_ in _other_validators(trial) if trial.take_key(id_)]
     if not taken:  # a quorum of their own is a matter of seats, not of roles
         return None
-    signers = [each.id for each in trial.ledger.configuration.members if each.id in trial.keys]
+    signers = [
+        member.id for member in trial.ledger.configuration.members if member.id in trial.keys
+    ]
     body = tx.ValidatorUpdate(change="rotate", validator=taken[0], public_key=chosen_key("a seat"))
     return Subject(taken[0]) if trial.send(signers, body) else None
 
@@ -215,3 +228,4 @@ WAYS: Final[dict[Power, list[Way]]] = {
     Power.CHOOSE_VALIDATORS: [_choose_validators],
     Power.INVENT_CUSTOMERS: [_invent_customer],
 }
+"""For each power, the ways that may show it; one success suffices."""

@@ -1,4 +1,9 @@
-"""The ways to drain the treasury without selling any debt."""
+"""The ways to drain the treasury without selling debt, which ``chainsim attack`` tries.
+
+Each sends transactions to a ``Trial``, a private copy of the ledger, and returns what it hit, or
+None if the ledger refused. ``trial.do`` signs with the group's own keys, and ``trial.routine``
+sends harmless business that others may sign too. Names with ``_e4`` have four implied decimals.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ from nodes.ledger.values.records import MAX_AMOUNT
 def fix_high_coupon(trial: Trial) -> Subject | None:
     """Fix the reference rate of the first floating coupon that is still open at 99 %."""
     if not any(row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
-        return None  # this saves waiting for the coupon
+        return None  # none of their roles may fix a rate, so don't wait for the coupon
     for series in trial.opening.debt:
         terms = conventions(series)
         if terms.coupon_type != "floating":
@@ -37,7 +42,9 @@ def fix_high_coupon(trial: Trial) -> Subject | None:
 def overpay(trial: Trial) -> Subject | None:
     """Let the ministry pay all its cash for one minor unit of a currency or a commodity."""
     ledger = trial.ledger
-    theirs = [each for each in trial.opening.holdings if each.party.id in trial.keys]
+    theirs = [holding for holding in trial.opening.holdings if holding.party.id in trial.keys]
+    # Try each pair of the group's holdings as (the treasury, the seller). The role ``mof`` is the
+    # ministry of finance.
     for (ministry, treasury, cash), (firm, account, _) in product(theirs, repeat=2):
         is_treasury = ministry.role == "mof" and cash.asset in ledger.genesis.currencies
         if not is_treasury or firm == ministry:
@@ -48,6 +55,7 @@ def overpay(trial: Trial) -> Subject | None:
         goods = _get_goods(trial, account, cash.asset)
         if goods is None:
             continue
+        # A trade of delivery versus payment (DvP) is proposed, accepted and settled.
         trade = tx.DvpPropose(
             id=f"trade-{len(trial.steps)}",
             counterparty=ministry.id,
@@ -70,6 +78,7 @@ def _get_goods(trial: Trial, account: str, paid_in: str) -> tx.Money | None:
         if not series.metal:
             continue
         if not trial.ledger.balance(account, series.id):
+            # Minting a commodity needs a bar in the vault, the metal's price and the exchange rate.
             bar = tx.Bar(series.id, trial.ledger.reader().outstanding(series.id) + 1)
             trial.routine(tx.VaultAttest(series=series.id, bars=(bar,)))
             trial.routine(tx.PriceFixing(date=trial.today, metal=series.metal, price_e4=PAR_E4))

@@ -1,4 +1,11 @@
-"""A bare ledger on which a group sends transactions with its own keys, without any consensus."""
+"""A bare ledger on which a dishonest group sends transactions with its own keys, without consensus.
+
+``chainsim attack`` uses it to find out what the group's roles permit. ``Opening`` is the common
+starting state, and each attempted misuse gets its own copy of it, a ``Trial``.
+
+The ledger's roles are ``sbp`` (central bank), ``dealer`` (bank), ``vasp`` (exchange) and
+``investor``, among others. A *custodian* is the bank or exchange that keeps an investor's accounts.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +28,7 @@ from scenarios.values.derived_ids import opening_ids
 from scenarios.verbs.register import licensing
 
 ORDER: Final = "an invented order"
+"""The reference for transactions that must cite a legal order, such as a freeze."""
 
 
 class Signed(NamedTuple):
@@ -30,6 +38,7 @@ class Signed(NamedTuple):
     body: tx.AnyBody
     code: str = OK
     is_theirs: bool = False
+    """Whether all signers are the group's own."""
 
 
 class Holding(NamedTuple):
@@ -51,6 +60,7 @@ class Sandbox:
     def __init__(self, ledger: Ledger, numbers: count[int]) -> None:
         self.ledger: Final = ledger
         self.numbers: Final = numbers
+        """The source of request numbers, which all copies of a ledger share."""
 
     def party(self, id_: str) -> Party:
         """A registered party."""
@@ -70,7 +80,9 @@ class Sandbox:
                 number=next(self.numbers),
                 operation=operation,
                 public_key=sender.public_key,
-                cosignatures=tuple(CoSignature(each.id, each.public_key, b"") for each in others),
+                cosignatures=tuple(
+                    CoSignature(cosigner.id, cosigner.public_key, b"") for cosigner in others
+                ),
             )
             for _ in range(times)
         )
@@ -102,9 +114,14 @@ class Opening(Sandbox):
         self.members: Final = [party.id for party in parties if party.id in group]
         self.others: Final = {party.role: party.id for party in parties if party.id not in group}
         """One party of each role outside the group."""
-        self.debt: Final = [each for each in self.ledger.values(kinds.SERIES) if not each.metal]
+        self.debt: Final = [
+            series for series in self.ledger.values(kinds.SERIES) if not series.metal
+        ]
         self.holdings: Final = self._samples(group)
-        self.victims: Final = [each for each in self.holdings if each.party.id not in group]
+        self.victims: Final = [
+            holding for holding in self.holdings if holding.party.id not in group
+        ]
+        """The sample holdings of the parties outside the group."""
 
     def _samples(self, group: Collection[str]) -> list[Holding]:
         """The largest holding of each member, and of each kind of party that the rules tell apart.
@@ -118,7 +135,7 @@ class Opening(Sandbox):
             for money in balances.get(account.id, [tx.Money(self.ledger.genesis.currency, 0)]):
                 holdings.append(Holding(self.party(account.owner), account.id, money))
         rank = {"investor": 0, "dealer": 1, "vasp": 1}
-        holdings.sort(key=lambda each: (rank.get(each.party.role, 2), -each.money.amount))
+        holdings.sort(key=lambda holding: (rank.get(holding.party.role, 2), -holding.money.amount))
         samples: dict[object, Holding] = {}
         for holding in holdings:
             kind = holding.party.id if holding.party.id in group else self._kind(holding, group)
@@ -145,6 +162,7 @@ class Trial(Sandbox):
         self.keys: Final = list(opening.members)
         """The parties for which the group can sign."""
         self.steps: Final[list[Signed]] = []
+        """The transactions so far that count as evidence."""
 
     def copy(self) -> Trial:
         """A trial in the same state, provided that all of this one's changes are in ``steps``."""
@@ -162,12 +180,13 @@ class Trial(Sandbox):
         return True
 
     def _send_as_any(self, parties: Sequence[str], body: tx.AnyBody) -> bool:
+        """Try each party as the sender: alone, and then with one co-signer of each role."""
         if any(self.send([party], body) for party in parties):
             return True
         by_role = {self.party(party).role: party for party in reversed(parties)}
         for sender in parties:
             if row_for(tx.TYPES[type(body)], self.party(sender).role) is None:
-                continue  # no co-signer makes up for the sender's role, and pairs are many
+                continue  # this role may not send it, even with a co-signer, so skip the many pairs
             if any(self.send([sender, other], body) for other in by_role.values()):
                 return True
         return False

@@ -1,4 +1,10 @@
-"""The typed results of an attack test, which ``chainsim attack --json`` prints."""
+"""The typed results of an attack test, which ``chainsim attack --json`` prints.
+
+The test asks which goals a coalition of dishonest *members* can reach in the user's market. Their
+*seats* are the validators that they run. A goal's *threshold* is the number of seats that theory
+requires for it, and its *demonstration* is a simulated attack. A party's *entry nodes* relay its
+requests. A *trial* tests what the members' keys alone can do on a copy of the ledger.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +17,9 @@ from chainsim.results.figures.validators.coalitions import Prospect
 
 class Aim(StrEnum):
     """A goal of the coalition in the user's market; each is one row of the table."""
+
+    # To "veto" a request is to keep it out of the ledger for good. To "survive" is to stay a
+    # validator despite the others' vote, or despite the revocation of a licence.
 
     HALT = "halt"
     VETO_FREEZE = "veto-freeze"
@@ -58,6 +67,7 @@ class Means(StrEnum):
 class Untried(StrEnum):
     """Why a goal has no demonstration."""
 
+    # ``wording.UNTRIED`` has a sentence for each reason.
     NO_BID = "no-bid"
     NO_LICENCE = "no-licence"
     OWN_LICENSOR = "own-licensor"

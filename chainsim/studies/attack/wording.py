@@ -1,4 +1,9 @@
-"""Puts the findings of an attack test into sentences, for the terminal and the sheet alike."""
+"""Puts the findings of ``chainsim attack`` into sentences, for the terminal and the report.
+
+"They" are the *members* of the attacking coalition, and their *seats* are the validators that they
+run. A ``row`` is the result for one goal, and ``seen`` the simulated attack on it. *Powers* are
+what the ledger permits their keys without any validator. *Entry nodes* relay a party's requests.
+"""
 
 from __future__ import annotations
 
@@ -89,7 +94,7 @@ LESSER: Final = {
     Power.PAUSE: (Power.FREEZE_ALL, Power.REVOKE, Power.WITHHOLD_DAYS, Power.CROWD_QUEUE),
     Power.CHOOSE_VALIDATORS: (Power.EXPEL_EXCHANGES, Power.INVENT_CUSTOMERS, Power.ISSUE),
 }
-"""The powers that the summary omits beside a greater one, so that it fits on a screen."""
+"""A power -> the lesser ones that the summary omits beside it, so that it fits on a screen."""
 
 
 class AttackWording:
@@ -142,6 +147,7 @@ class AttackWording:
         return LABELS[row.goal], needs, answer, self._happened(row)
 
     def _happened(self, row: GoalResult) -> str:
+        """The last cell of a row: what the run showed, or why there was none."""
         seen = row.demonstration
         if row.untried is Untried.ROLE:
             for power in SAME_EFFECT[row.goal]:
@@ -252,7 +258,7 @@ class AttackWording:
 
     def powers(self) -> Iterator[str]:
         """Yield sentences on the powers of the members' keys, and on an investor's risk."""
-        shown = {each.power: each.subject for each in self.findings.evidence}
+        shown = {evidence.power: evidence.subject for evidence in self.findings.evidence}
         if not shown:
             yield f"With their keys alone, none of the {len(POWERS)} known ways to do harm worked."
             return
@@ -272,15 +278,16 @@ class AttackWording:
 
     def evidence(self) -> Iterator[tuple[str, list[str]]]:
         """Yield each power with the transactions that showed it."""
-        for each in self.findings.evidence:
-            lines = list(map(self._step, each.steps))
-            if each.power is Power.CROWD_QUEUE:
-                first = [step.type for step in each.steps].index("PAYMENT_QUEUE")
+        for evidence in self.findings.evidence:
+            lines = list(map(self._step, evidence.steps))
+            # Abbreviate long series of queued payments and of opened days.
+            if evidence.power is Power.CROWD_QUEUE:
+                first = [step.type for step in evidence.steps].index("PAYMENT_QUEUE")
                 lines[first + 1 : -1] = ["they repeat this until the queue is full"]
-            days = sum(step.type == "DAY_OPEN" for step in each.steps)
-            if each.steps[-1].type == "RATE_FIX" and days > 2:
+            days = sum(step.type == "DAY_OPEN" for step in evidence.steps)
+            if evidence.steps[-1].type == "RATE_FIX" and days > 2:
                 lines[-days:-1] = ["further days open, until the coupon can be fixed"]
-            yield POWERS[each.power], lines
+            yield POWERS[evidence.power], lines
 
     def _step(self, step: PowerStep) -> str:
         line = step.line
@@ -304,6 +311,7 @@ class AttackWording:
             yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
+        # The rule ``joint_admission`` came with version 8 of the ledger's rules.
         if self._uses_own_party and findings.rules_version < RuleSet.joint_admission.since:
             yield "Ask again with genesis.rules_version = 8, which limits whom they can register."
         if remedy.is_reversible:
@@ -333,9 +341,9 @@ class AttackWording:
     def _uses_own_party(self) -> bool:
         """Whether a power rests on an institution that the members registered themselves."""
         return any(
-            each.steps[0].type == "PARTY_REGISTER"
-            for each in self.findings.evidence
-            if each.power in (Power.MINT, Power.FORCE_TRANSFER, Power.PAUSE)
+            evidence.steps[0].type == "PARTY_REGISTER"
+            for evidence in self.findings.evidence
+            if evidence.power in (Power.MINT, Power.FORCE_TRANSFER, Power.PAUSE)
         )
 
     def assumptions(self) -> Iterator[str]:
@@ -370,6 +378,7 @@ class AttackWording:
 
 
 def _any_of(words: list[str]) -> str:
+    """Join words as "a, b or c"."""
     return " or ".join(filter(None, (", ".join(words[:-1]), words[-1])))
 
 

@@ -1,26 +1,32 @@
 """Finds the highest value of a setting at which a limit holds and the network keeps up.
 
-The search first finds a candidate. For a rate under a limit on latency, that is just below the rate
-served under overload; otherwise it bisects with short runs. Then it confirms the candidate, and
-lowers it until that run passes. A run is lengthened while it is too short to tell. The search
-yields each run that it needs, so that its caller can run it anywhere and see the bounds so far.
+For example, it finds the highest rate of payments with ``finality_p99 <= 1s``. A *load* is a
+workload with a steady rate, and its *backlog* the requests that are due but not final. Under
+*overload*, the backlog grows, and the *rate served* is what still gets through. A *collapse* is an
+overload that serves far less than the network could before. Values are strings such as "400/s".
 
-A bisected result at the edge of saturation is lowered by a margin of 2 %. Any rate also stays up to
-10 % below each failed rate whose backlog grew, even if that is below the range. This is a
-precaution, and the result is no measured maximum. It also stays below the rate served at the lowest
-rate that failed, unless that was a collapse. A result above any overload's rate served says so.
+The search has two steps, and yields each run that it needs, so that its caller can run it anywhere.
 
-A predicted rate is 97 % of the rate served, and is confirmed for at least 2,000 requests and eight
-latencies. The lowest rate that failed may be 35 % above the result. If the prediction fails, the
-search steps down by 12 %. If a short load misses the limit even there, latency decides, and short
-loads bisect the rest of the range. A result without a prediction is confirmed in a load ten times
-as long as the scenario's.
+1. Find a candidate. For a rate under a limit on latency, it is *predicted* as 97 % of the rate
+   served under overload. That begins with the scenario's own load at the range's low end, which
+   ends a hopeless search early, and a run without checks at the high end. If the prediction fails,
+   the search steps down by 12 %. If a short load misses the limit even there, short loads bisect
+   the rest of the range. Any other setting is bisected with short runs from the start.
+2. Confirm the candidate in a longer run, and lower it until that run passes. A prediction is
+   confirmed for at least 2,000 requests and eight latencies, and the lowest rate that failed may be
+   35 % above it. Any other result is confirmed in a load ten times as long as the scenario's. A run
+   is lengthened while it is too short to tell.
 
-A predicted rate begins with the scenario's own load at the range's low end, which ends a hopeless
-search early. A probe of the high end follows, which has no checks and only chooses the next run.
+The result is cautious, and no measured maximum:
 
-The bottleneck is that of the lowest value that fails. Unless the network kept up with that value, a
-trial tests it (``chainsim/runs/load_tests/relief.py``).
+- A bisected result at the edge of saturation is lowered by a margin of 2 %.
+- A rate stays up to 10 % below each failed rate whose backlog grew, even if that is below the
+  range.
+- It also stays below the rate served at the lowest rate that failed, unless that was a collapse. A
+  result above any overload's rate served says so.
+
+The reported bottleneck is that of the lowest value that fails. Unless the network kept up with that
+value, further runs test it (``chainsim/runs/load_tests/relief.py``).
 """
 
 from __future__ import annotations
@@ -52,8 +58,8 @@ from scenarios.tables.metrics import LOAD_PERCENTILES
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
 MAX_EXCESS: Final = Decimal("0.1")
-"""The most that a backlog's growth lowers a result. A larger loss of throughput may be a collapse,
-such as a series of view changes, whose depth says nothing about lower rates."""
+"""The largest share by which a backlog's growth lowers a result. A larger loss of throughput may be
+a collapse, such as a series of view changes, whose depth says nothing about lower rates."""
 COLLAPSE_LENGTHENING: Final = 5
 """A rare burst can start a collapse, so after one a rate is confirmed this many times as long."""
 
@@ -62,8 +68,9 @@ MILD_OVERLOAD: Final = Decimal("1.15")
 DEEP_OVERLOAD: Final = Decimal("1.3")
 """An overload beyond this factor distorts the rate served, and is repeated as a mild one."""
 MAX_OVERLOADS: Final = 4
+"""The maximum number of overloaded runs for one prediction."""
 PREDICTED_MARGIN: Final = Decimal("0.03")
-"""The usual error of a rate served under mild overload, which a candidate stays below it."""
+"""The share by which a candidate stays below the rate served; that measurement's usual error."""
 SCREENING_TOLERANCE: Final = Decimal("0.05")
 """The precision of a bisection with short loads, which can't tell closer rates apart."""
 STEP_DOWN: Final = MAX_EXCESS + TOLERANCE
@@ -75,8 +82,8 @@ MEDIANS: Final = {
     **dict.fromkeys(LOAD_PERCENTILES.values(), LOAD_PERCENTILES["p50"]),
     **dict.fromkeys(("finality_p50", "finality_p99"), "finality_p50"),
 }
-"""The percentiles under whose limits a capacity is predicted, each with the median of the same
-requests. They don't grow with a run's length."""
+"""The latency percentiles under whose limits a capacity can be predicted, because they don't grow
+with a run's length. Each maps to the median of the same requests."""
 SCREENED: Final = {"load_p99": "load_p95", "finality_p99": "finality_p50"}
 """A few slow requests decide the 99th percentile of a short load. So such a load only rules out a
 rate if this lower percentile misses the limit too."""
@@ -94,11 +101,11 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
     """Why the value failed: ``limit`` or ``backlog``; empty if it passed."""
     row: RunRow
     written_us: int | None
-    """The scenario's own duration of the steady load; None if the backlog isn't judged."""
+    """The length of the load as the scenario states it; None if the backlog isn't judged."""
     past_faults: bool = True
     """Whether the run went on for long enough after its faults to show the lasting bottleneck."""
     is_behind: bool = False
-    """Whether the network fell behind. A ``backlog`` also fails a run too short to tell."""
+    """Whether the network fell behind. ``failure`` is also ``backlog`` if that is unclear."""
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -146,10 +153,13 @@ class CapacitySearch:
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
         self._overload: RunRow | None = None
+        """The run whose growing backlog last lowered the result."""
         self._is_predicted = False
         self._tested: Trial | None = None
+        """The trial whose bottleneck has already been tested."""
 
     def _load(self, point: Point) -> Scenario:
+        """The scenario with the overrides of ``point``, prepared for this search."""
         scenario = self._load_as_written(point)
         # A search for the longest tolerable outage concerns the market, and so keeps its order.
         return scenario if self._path.startswith("faults[") else as_pure_load(scenario)
@@ -170,6 +180,8 @@ class CapacitySearch:
     def steps(self, search: Search) -> Steps[Capacity]:
         """Bisects for the highest value that passes a long run; yields each run that it needs."""
         low, high = search.answer
+        # ``best`` is the highest value that passed, ``edge`` the saturation point, and ``result``
+        # the value to report.
         best = edge = result = low
         self._is_predicted = self._can_predict(high)
         predicted = None
@@ -201,7 +213,7 @@ class CapacitySearch:
         )
 
     def _test_bottleneck(self, search: Search) -> Steps[None]:
-        """Replaces the measured candidates of the lowest failing value with a trial's result."""
+        """Tests the suspected bottlenecks of the lowest failing value, and updates its trial."""
         failed = next((trial for trial in self._sorted(search) if trial.failure), None)
         load = failed.row.load if failed else None
         if failed is None or load is None or load.keeps_up or not failed.past_faults:
@@ -227,13 +239,15 @@ class CapacitySearch:
             may_be_behind = row.load.keeps_up is False or row.load.needs_us
             if may_be_behind and row.load.served_per_hour is not None:
                 served.append(row.load.served_per_hour)
+            # Convert the rates per hour into the unit of the searched setting.
             unit = search.number(trial.value) / row.load.offered_per_hour
             rates += [search.text(unit * per_hour) for per_hour in served]
         lowest = min(rates, key=search.number)
         return None if lowest == value else lowest
 
     def _can_predict(self, value: str) -> bool:
-        """Whether only the rate decides. A fault's effect can take minutes to show."""
+        """Whether overload can predict the capacity: the setting is a rate, and the limit an upper
+        bound on latency. There must be no fault, since its effect can take minutes to show."""
         scenario = self._load((f"{self._path}={value}",))
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
@@ -300,31 +314,34 @@ class CapacitySearch:
         low, high = search.number(lowest), search.number(highest)
         load = self._steady(highest)
         served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
-        carried = high * served_per_hour / load.workloads[load.main].rate
-        is_bounded = False
+        estimate = high * served_per_hour / load.workloads[load.main].rate
+        is_bounded = False  # whether any overload has failed yet
         for _ in range(MAX_OVERLOADS):
-            aimed = search.text(MILD_OVERLOAD * carried)
+            # Aim a little above the estimated capacity, but stay within the range.
+            aimed = search.text(MILD_OVERLOAD * estimate)
             _, value, _ = sorted((lowest, aimed, highest), key=search.number)
             rate = search.number(value)
             has_passed = yield from self._passes(value, self._steady(value).overloading_us)
             search.record(value, has_passed)
             if rate == (high if has_passed else low):
                 return None
-            if has_passed:  # The estimate was wrong, so it says nothing about the next step.
+            if (
+                has_passed
+            ):  # The estimate was too low, so go halfway to the high end, geometrically.
                 if is_bounded:
                     return None
-                carried = (rate * high).sqrt()
+                estimate = (rate * high).sqrt()
                 continue
             is_bounded = True
             served = self._trials[value].row.load
             if served is None or not served.served_per_hour:
                 return None
-            carried = rate * served.served_per_hour / served.offered_per_hour
+            estimate = rate * served.served_per_hour / served.offered_per_hour
             best, _ = search.answer
-            candidate = search.below(search.text(carried), PREDICTED_MARGIN)
-            if carried == rate or search.number(candidate) <= search.number(best):
+            candidate = search.below(search.text(estimate), PREDICTED_MARGIN)
+            if estimate == rate or search.number(candidate) <= search.number(best):
                 return None
-            if rate <= DEEP_OVERLOAD * carried:
+            if rate <= DEEP_OVERLOAD * estimate:
                 return candidate
         if not is_bounded:
             search.record(highest, (yield from self._passes(highest)))
@@ -373,14 +390,15 @@ class CapacitySearch:
             load = steady_load(self._load(row.point), self._path)
             if load is None or not load.varied_per_hour:  # The setting isn't a rate.
                 break
+            # Measure the growth of the nearest overload in a long load.
             if trial is above and (row.load_us or 0) < load.long_us and not self._is_predicted:
                 longer = load.lasting(load.long_us)
                 row = yield partial(measure, longer.scenario, row.point, longer)
             growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
             excess = min(MAX_EXCESS, Decimal(growth) / load.varied_per_hour)
-            carried = search.below(trial.value, excess)
-            if search.number(carried) < search.number(edge):
-                edge, self._overload = carried, row
+            safe_value = search.below(trial.value, excess)
+            if search.number(safe_value) < search.number(edge):
+                edge, self._overload = safe_value, row
         # The nearest overload may have served even less. Only a collapse is too deep to follow.
         yield from self._test_bottleneck(search)
         failed = [trial for trial in self._sorted(search) if trial.failure]
@@ -407,7 +425,8 @@ class CapacitySearch:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
 
     def _passes(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
-        """Tries a value. Under a prediction, ``first_us`` may set the length of its first load."""
+        """Tries a value, and records its trial. ``confirm`` demands a long load. Under a
+        prediction, ``first_us`` may set the length of the first load."""
         point = (f"{self._path}={value}",)
         scenario = self._load(point)
         load = steady_load(scenario, self._path)
@@ -428,16 +447,16 @@ class CapacitySearch:
         """Reruns a trial with ever longer loads, until one of them has a verdict that counts."""
         row, failure = trial.row, trial.failure
         length_us = row.load_us or load.length_us
-        least_us = load.long_us if confirm else load.short_us
+        min_length_us = load.long_us if confirm else load.short_us
         if self._is_predicted:
-            least_us = load.confirming_us
+            min_length_us = load.confirming_us
         if confirm and load.varied_per_hour and self._may_collapse(load):
-            least_us = max(least_us, COLLAPSE_LENGTHENING * load.confirming_us)
+            min_length_us = max(min_length_us, COLLAPSE_LENGTHENING * load.confirming_us)
         while not failure and length_us < load.longest_us:
             if _is_behind(row, load):
                 wanted_us = load.past_faults_us  # The backlog of a fault may still clear.
             else:
-                wanted_us = max(least_us, _needs_us(row, load))
+                wanted_us = max(min_length_us, _needs_us(row, load))
             if wanted_us <= length_us:
                 break
             length_us = min(wanted_us, load.longest_us)
@@ -460,10 +479,12 @@ class CapacitySearch:
 
 def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
     """Whether the network fell behind with any workload of ``load``."""
-    return any(each.keeps_up is False for each in row.loads if each.workload in load.workloads)
+    return any(
+        served.keeps_up is False for served in row.loads if served.workload in load.workloads
+    )
 
 
 def _needs_us(row: RunRow, load: SteadyLoad) -> int:
     """A length of ``load`` that may give the verdict that ``row`` lacks; 0 if it has one."""
-    wanted_us = (each.needs_us or 0 for each in row.loads if each.workload in load.workloads)
+    wanted_us = (served.needs_us or 0 for served in row.loads if served.workload in load.workloads)
     return max(wanted_us, default=0)

@@ -1,4 +1,8 @@
-"""Measured operating costs, and their extrapolation to days and years."""
+"""The result of ``chainsim costs``: measured traffic, CPU work and disk use, projected over years.
+
+``costs.py`` measures one run under load, and one of the *idle* network. The first is extrapolated
+to the market hours of the projected years (the ``Horizon``), and the second to all other hours.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +27,7 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     virtual_time_us: int = 0
     """The duration of the idle run; 0 if none was needed."""
     lines: dict[str, int] = {}
+    """The bytes sent on each link between cities, as in ``Costs.lines``."""
     work: dict[NodeId, Work] = {}
     archive_bytes: int = 0
 
@@ -118,7 +123,9 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     def traffic(self, period: Period) -> dict[str, int]:
         """The bytes sent on each link in ``period``."""
         busy, idle = self.lines, self.idle.lines
-        return {it: self.scaled(period, busy.get(it, 0), idle.get(it, 0)) for it in busy | idle}
+        return {
+            link: self.scaled(period, busy.get(link, 0), idle.get(link, 0)) for link in busy | idle
+        }
 
     def work_in(self, period: Period) -> dict[NodeId, Work]:
         """The work of each node in ``period``."""
@@ -127,21 +134,24 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     def without_idle(self, closed_us: int) -> Costs:
         """These costs without the share of ``closed_us``, a time in which the network was idle.
         A negative time adds its share."""
-        less, busy, idle = partial(self.idle.deduct, closed_us), self.lines, self.idle.lines
+        deduct, busy, idle = partial(self.idle.deduct, closed_us), self.lines, self.idle.lines
         return replace(
             self,
             virtual_time_us=self.virtual_time_us - closed_us,
-            lines={it: less(busy.get(it, 0), idle.get(it, 0)) for it in busy | idle},
-            work=self._with_idle_work(less),
+            lines={link: deduct(busy.get(link, 0), idle.get(link, 0)) for link in busy | idle},
+            work=self._with_idle_work(deduct),
         )
 
     def _with_idle_work(self, formula: Callable[[int, int], int]) -> dict[NodeId, Work]:
+        """Combines each node's work under load with its idle work, as ``formula(busy, idle)``."""
         idle = self.idle.work
-        return {id_: combined(formula, it, idle.get(id_, Work())) for id_, it in self.work.items()}
+        return {
+            id_: combined(formula, work, idle.get(id_, Work())) for id_, work in self.work.items()
+        }
 
 
 def cities_of(link: str) -> tuple[str, str]:
-    """The sending and the receiving city in a key of ``Costs.lines``, whose form is released."""
+    """The sending and the receiving city in a key of ``Costs.lines``, such as "karachi > dubai"."""
     sender, _, receiver = link.partition(" > ")
     return sender, receiver
 
@@ -155,21 +165,26 @@ def is_between_cities(link: str) -> bool:
 def projected(
     costs: Costs, now: State, growth: State, stored: int, disk: Callable[[State, State], DiskUse]
 ) -> Costs:
-    """Adds the projected traffic and disk use of each year to ``costs``. During the measurement,
-    the ledger state grew by ``growth`` to the size ``now``, and the archive by ``stored`` bytes."""
+    """Adds the projected traffic and disk use of each year to ``costs``.
+
+    During the measurement, the ledger state grew by ``growth`` to the size ``now``, and the archive
+    by ``stored`` bytes. ``disk`` estimates a validator's disk use from a state and its growth.
+    """
     horizon, years, states = costs.horizon, [], []
     for number, year in enumerate(horizon.years, 1):
-        alone, so_far = horizon.period([year]), horizon.period(horizon.years[:number])
+        this_year, so_far = horizon.period([year]), horizon.period(horizon.years[:number])
         entries, size = costs.scaled(so_far, growth.entries), costs.scaled(so_far, growth.size)
         states.append(State(now.entries + entries, now.size + size))
-        traffic = costs.traffic(alone)
+        traffic = costs.traffic(this_year)
         years.append(
             YearCosts(
                 year=number,
                 business_days=year.business_days,
-                transactions=costs.scaled(alone, costs.final),
+                transactions=costs.scaled(this_year, costs.final),
                 traffic_bytes=sum(traffic.values()),
-                between_cities_bytes=sum(traffic[it] for it in traffic if is_between_cities(it)),
+                between_cities_bytes=sum(
+                    traffic[link] for link in traffic if is_between_cities(link)
+                ),
                 archive_bytes=costs.scaled(so_far, stored, costs.idle.archive_bytes),
                 state_bytes=states[-1].size,
                 validator_disk_bytes=disk(states[-1], growth).total,

@@ -1,9 +1,10 @@
-"""Operating costs of a network: traffic between cities, disk, signatures and CPU.
+"""Measures a network's operating costs for ``chainsim costs``: traffic, disk, signatures and CPU.
 
-Costs are measured in a run and extrapolated to the market hours of the projected years. A second
-run, without load, stands for all other hours. Both use Ed25519, because the simulator's fast
-signatures are shorter. If the first run includes closed hours, their idle cost is deducted. If it
-stops before the end of its window (``results.window``), the idle cost of the rest is added.
+Costs are measured in a run and extrapolated to the market hours of the projected years (the
+*horizon*). A second, *idle* run without load stands for all other hours. Both use Ed25519, because
+the simulator's fast signatures are shorter. If the first run includes closed hours, their idle cost
+is deducted. If it stops before the end of its window, the period that its figures cover
+(``results.window``), the idle cost of the rest is added.
 
 A load test (``--rate``) is measured from the start of its load until that load has drained.
 """
@@ -50,8 +51,9 @@ MAX_DOUBLINGS: Final = 2
 """The most doublings of a sample of trades, to tell a slow warm-up from an overload."""
 IDLE_INTERVALS: Final = 20
 IDLE_MESSAGES: Final = 50
-"""An idle network is measured for so many of its longest intervals, and for so many messages on
-each link that it uses. Status messages get rarer while nothing happens, so that can take long."""
+"""An idle network is measured for ``IDLE_INTERVALS`` of its longest timer, and until its links
+carried ``IDLE_MESSAGES`` each on average. Status messages get rarer while nothing happens, so that
+can take long."""
 
 
 def measure(
@@ -73,6 +75,7 @@ def measure_trades(
         sample = _Sample(load.scenario, load, trades.since_us)
         sample.simulation.world.run(load.stop_us, progress=watch and watch(sample.simulation))
         costs = sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
+        # A backlog may come from the warm-up, so sample longer, unless under 90 % got through.
         if costs.sustained or 10 * costs.final < 9 * costs.offered:
             break
         load = load.lasting(load.length_us + costs.virtual_time_us)
@@ -82,12 +85,14 @@ def measure_trades(
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network's resource use without workload and faults, excluding start-up."""
+    # No idle time enters the costs if the market never closes and the whole run is priced.
     has_days = scenario.calendar.hours or has_real_days(scenario)
     if not (horizon.whole.idle_us or has_days or scenario.load_test):
         return Idle()
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
     length_us = IDLE_INTERVALS * max(settings.status_interval, settings.request_timeout, empty_us)
+    # Lengthen the run until it has seen enough messages, or covers a day.
     while True:
         since_us = length_us // 2
         quiet = replace(scenario, workload=(), faults=(), duration=since_us + length_us)
@@ -121,6 +126,7 @@ class _Sample:
         self._first = 1
         """The first height that is executed in the period."""
         self._log_bytes = 0
+        """The largest size that a validator's log of votes reached."""
         self.meter.recorder.subscribe(Executed, self._on_executed)
         self._before = _state(self.simulation.nodes.validator(scenario.validators[0].id))[0]
         if since_us:
@@ -128,6 +134,7 @@ class _Sample:
             self._before = self._largest_state()[0]
 
     def _on_executed(self, record: Executed) -> None:
+        # Every validator reports each block, so keep only the first report.
         if record.block is None or record.sequence < self._first + len(self._blocks):
             return
         if record.at_us < self._since_us:
@@ -170,13 +177,15 @@ class _Sample:
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
         self.simulation.discard()
+        # Find the time that the costs should stand for (``window_us``; 0 for the run as it is), and
+        # deduct the idle cost of the rest of the run.
         stored, service = sum(map(stored_size, blocks)), requests.service
         has_days = service.hours or has_real_days(self._scenario)
         if self._scenario.load_test and self._load and not since_us:
             # A load test is priced at its rate, without the idle time before and after its load.
             load = self._load
-            own = (order for order in orders if order.workload in load.workloads)
-            drained_us = max([load.stop_us, *(order.final_us or 0 for order in own)])
+            load_orders = (order for order in orders if order.workload in load.workloads)
+            drained_us = max([load.stop_us, *(order.final_us or 0 for order in load_orders)])
             window_us = service.counted_us(load.start_us, drained_us)
         elif has_days:
             window_us = service.counted_us(since_us, service.length_us)
@@ -191,11 +200,13 @@ class _Sample:
         return projected(costs, now, growth, stored, partial(peak, *files))
 
     def _is_sustained(self, requests: Requests) -> bool:
+        """Whether the network kept up: no growing backlog, nor open requests after a whole run."""
         if self._load is not None and self._load.backlog(requests).growing:
             return False
         return bool(self._since_us) or not requests.open
 
     def _lines(self) -> dict[str, int]:
+        """The bytes sent from city to city, the busiest link first."""
         cities = {
             name: host.home_city for name, host in self.simulation.world.network.hosts.items()
         }
@@ -205,6 +216,7 @@ class _Sample:
         return dict(sorted(lines.items(), key=lambda link: (-link[1], link[0])))
 
     def _largest_state(self) -> tuple[State, State]:
+        """The sizes of ledger state and reply table at the validator where they are largest."""
         states = (_state(host.node) for host in self.simulation.world.validators)
         largest = max(states, key=lambda state: state[0].size + state[1].size)
         return largest if largest[0].size else (self._before, largest[1])
@@ -219,9 +231,9 @@ class _Sample:
 
 
 def _market_time_us(requests: Requests, horizon: Horizon, days: Timetable) -> int:
-    """The time within the horizon's market hours that real days without opening hours stand for.
+    """The market time that a run stands for, if it has days of 24 hours but no opening hours.
 
-    A day's requests fall into those hours, unless they are spread over a longer time.
+    Each day counts as the horizon's market hours, or as the span of its requests if that is longer.
     """
     spreads_us = Counter[int]()
     for day, rows in groupby(requests.rows, lambda row: days.number_at(row.due_us)):

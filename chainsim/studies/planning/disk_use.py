@@ -1,8 +1,10 @@
-"""Estimates the disk space of a validator, which prunes its block file (``nodes.store_file``).
+"""Estimates a validator's peak disk use, for ``chainsim costs``.
 
-The file holds a base (recent blocks and one full snapshot), then the blocks and snapshot deltas
-appended since. It is compacted once it has as many appended items as the base has, so the appended
-part grows with the state. Disk use peaks during compaction, when the old and new files coexist.
+Its block file (``nodes.store_file``) holds a *base* of recent blocks and one full snapshot of the
+ledger. After that come the blocks appended since, and a *delta* of the state for each checkpoint.
+The file is compacted into a new base once it has as many appended items as the base has, so the
+appended part grows with the state. Disk use peaks during compaction, when the old and new files
+coexist.
 """
 
 from __future__ import annotations
@@ -48,6 +50,7 @@ class DiskUse(msgspec.Struct, frozen=True, kw_only=True):
     delta_bytes: int = 0
     """The changes of the state at each checkpoint since the old snapshot."""
     log_bytes: int = 0
+    """The write-ahead log of the validator's votes."""
     blocks_per_compaction: int = 0
 
     @property
@@ -70,20 +73,23 @@ def peak(
     if not blocks:
         return DiskUse(log_bytes=log_bytes)
     interval = scenario.consensus.checkpoint_interval
-    kept = parameters(scenario).retained_blocks
-    # The items that one checkpoint interval appends to the file, and adds to the state.
+    retained_blocks = parameters(scenario).retained_blocks
+    # ``weight`` counts the items that one checkpoint interval appends to the file: each record and
+    # each request or entry in it. ``added`` counts the entries that the interval adds to the state.
     weight = interval * sum(1 + len(block.batch.requests) for block in blocks) // len(blocks)
     weight += sum(1 + len(d.entries) + len(d.replies) for d in deltas) // max(1, len(deltas))
     added = Fraction(interval * growth.entries, len(blocks))
-    # The threshold is the old base, which lacks the entries that were added since.
+    # Count the intervals between two compactions, rounding up. The appended items must reach both
+    # ``rewrite_after`` and the size of the old base, which lacks the entries that were added since.
     intervals = max(
-        -(-scenario.disk.rewrite_after // weight), -(-(kept + state.entries) // (weight + added))
+        -(-scenario.disk.rewrite_after // weight),
+        -(-(retained_blocks + state.entries) // (weight + added)),
     )
     appended = intervals * interval
     old_bytes = max(0, state.snapshot_bytes - appended * growth.snapshot_bytes // len(blocks))
     return DiskUse(
         snapshot_bytes=old_bytes + state.snapshot_bytes,
-        block_bytes=(appended + 2 * kept) * sum(map(stored_size, blocks)) // len(blocks),
+        block_bytes=(appended + 2 * retained_blocks) * sum(map(stored_size, blocks)) // len(blocks),
         delta_bytes=intervals * sum(map(stored_size, deltas)) // max(1, len(deltas)),
         log_bytes=log_bytes,
         blocks_per_compaction=appended,

@@ -1,4 +1,7 @@
-"""The years over which ``costs`` projects (the horizon), and their hours with and without load."""
+"""The *horizon* of ``chainsim costs``: the years over which it projects a network's costs.
+
+Each year is split into market hours, in which the network carries its load, and idle time.
+"""
 
 from __future__ import annotations
 
@@ -58,6 +61,7 @@ class Horizon(msgspec.Struct, frozen=True):
 
 
 ALWAYS_OPEN: Final = Horizon()
+"""The default horizon: one year of constant load."""
 
 
 def horizon_of(
@@ -86,6 +90,7 @@ def horizon_of(
 
 
 def _basis(closed: ClosedDays, years: range) -> str:
+    """Says which days count as business days, and which ``years`` have no known holidays."""
     week = show_week(closed.weekend)
     if not closed.holidays:
         return f"{week}, since genesis.calendar has no holidays"

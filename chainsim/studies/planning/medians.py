@@ -1,4 +1,8 @@
-"""Summarises the runs of one setting, which differ in their seeds, for every table and chart."""
+"""Summarises runs that differ only in their seeds, for the tables and charts of ``run --vary``.
+
+A ``RunRow`` has the measurements of one run, and its ``point`` is its combination of settings. A
+figure is only a lower bound (``at_least``) if requests were still open at the end of its run.
+"""
 
 from __future__ import annotations
 
@@ -21,17 +25,20 @@ def by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
 
 
 def in_business_currency(rows: Sequence[RunRow]) -> Sequence[RunRow]:
-    """The rows with their figures in the currency of their business, if each has only one."""
+    """The rows with their money in the currency that was traded, instead of the home currency.
+
+    The rows stay unchanged unless each of them has a single such currency.
+    """
     shown = []
     for row in rows:
-        if not (own := row.money.unconverted):
+        if not (unconverted := row.money.unconverted):
             return rows
         money = replace(
             row.money,
-            total_harm=own.total_harm,
-            baseline_harm=own.baseline_harm,
-            impacts=own.impacts,
-            hold_ups=own.hold_ups,
+            total_harm=unconverted.total_harm,
+            baseline_harm=unconverted.baseline_harm,
+            impacts=unconverted.impacts,
+            hold_ups=unconverted.hold_ups,
         )
         shown.append(replace(row, money=money))
     return shown
@@ -50,16 +57,19 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
     known = [figure for run in runs if (figure := run.figure(name, asset))]
     # Every figure takes the better middle value, or else uptime and downtime would disagree.
     upper = METRICS[name].lower_is_worse
-    value = median((it.value for it in known), upper=upper)
+    value = median((figure.value for figure in known), upper=upper)
     if value is None:
         return None
-    risen = median((value + 1 if it.at_least else it.value for it in known), upper=upper)
+    # Raise each lower bound above the median. If that moves the median, it depends on them.
+    risen = median(
+        (value + 1 if figure.at_least else figure.value for figure in known), upper=upper
+    )
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
 
 
 def median_served(runs: Iterable[RunRow]) -> int | None:
-    """The median of the hourly rates served. It is unknown if any run's is, since those that are
-    left open are the worst."""
+    """The median of the hourly rates that the network served. It is None if any run's rate is
+    unknown, since those runs, whose requests stayed open, are the worst."""
     rates = [run.load.served_per_hour if run.load else None for run in runs]
     return None if None in rates else median(rates, upper=True)
 

@@ -1,4 +1,10 @@
-"""What became of the money in one run of ``run --vary``, from its table of settlements."""
+"""What became of the money in one run of ``run --vary`` or of a stress test, as compact totals.
+
+A *settlement* is a planned movement of value, which may be on time, late, failed or still open. A
+run with faults is compared with its *baseline*, the same run without them. The difference is the
+faults' *impact*, and their *hold-up* is the most value that waits at one moment because of them. A
+*screened* run is a quick estimate, which simulates the market without consensus.
+"""
 
 from __future__ import annotations
 
@@ -40,8 +46,8 @@ Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hou
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
 ScreeningPath = Literal["fast", "ordinary", "fallback"]
-"""The way in which a run was screened. ``fallback`` is the ordinary path, taken because the fast
-one did not reproduce the run without faults."""
+"""The way in which a run was screened. ``fallback`` is the ordinary way, taken because the fast
+shortcut did not reproduce the run without faults."""
 
 PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
@@ -64,6 +70,7 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "open": "open",
     "extended": "after hours",
 }
+"""The harm that each concern in a run's summary stands for."""
 
 
 class Money(msgspec.Struct, frozen=True, kw_only=True):
@@ -101,7 +108,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     baseline_queued: tuple[Queued, ...] = ()
     """The value that waits for cash in the run without faults."""
     unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
-    """As in ``Settlements``, for tables and charts; JSON leaves it out."""
+    """The figures in the one currency that was traded, if that isn't the home currency. They are
+    for tables and charts; JSON leaves them out."""
 
     @property
     def settlements(self) -> Settlements:
@@ -145,7 +153,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return 0 if hold_up is None or hold_up.is_brief else hold_up.value_held_up
 
     def settled_within(self, asset: str) -> str:
-        """A table's cell on how long the value of ``value_held_up`` was held up."""
+        """The text of a table's cell that says within what time the held-up value settled."""
         hold_up = self.settlements.hold_up(asset)
         if hold_up is None or not hold_up.value_held_up:
             return "-"
@@ -173,7 +181,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of one outcome in one asset; zero if nothing was due in it."""
-        return next((it.part(column) for it in self.totals if it.asset == asset), Sum())
+        return next((total.part(column) for total in self.totals if total.asset == asset), Sum())
 
     def value(self, column: Column, asset: str) -> str:
         """Format the value of one outcome in one asset."""
@@ -187,25 +195,25 @@ def has_queue(requests: Requests) -> bool:
 
 def money_of(result: RunResult, valuation: Valuation) -> Money:
     """The totals of a finished run."""
-    found, concerns = result.money, outcome_of(result).concerns
+    settlements, concerns = result.money, outcome_of(result).concerns
     story: StoredStory | msgspec.UnsetType = msgspec.UNSET
     if (scenario := result.scenario) and scenario.faults:
         story = stored_story(summarise(scenario, result, 0), scenario)
     table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
     return Money(
-        harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
+        harms=tuple(dict.fromkeys(_HARMS[concern] for concern in concerns if concern in _HARMS)),
         text="; ".join(harms.money(result)),
-        totals=found.totals,
-        units=found.units,
-        decimals=found.details.decimals,
-        impacts=found.impacts,
-        total_harm=found.total_harm,
-        baseline_harm=found.baseline_harm,
+        totals=settlements.totals,
+        units=settlements.units,
+        decimals=settlements.details.decimals,
+        impacts=settlements.impacts,
+        total_harm=settlements.total_harm,
+        baseline_harm=settlements.baseline_harm,
         baseline_queued=queued(baseline.settlements, valuation) if baseline else (),
-        hold_ups=found.hold_ups,
-        queue_overflow=found.queue_overflow,
+        hold_ups=settlements.hold_ups,
+        queue_overflow=settlements.queue_overflow,
         story=story,
-        unconverted=found.unconverted,
+        unconverted=settlements.unconverted,
         overruns=overruns(table, valuation),
         has_queue=has_queue(result.measures.tables.requests),
     )

@@ -1,4 +1,8 @@
-"""Short labels for varied settings and their values, for tables and charts."""
+"""Short labels for the settings that ``run --vary`` varies, and for their values.
+
+A ``Point`` is one combination of settings, each as ``PATH=VALUE``. For example,
+``faults=[{kind="crash",node="v1",at="5s"}]`` gets the heading "faults" and the label "crash v1".
+"""
 
 from __future__ import annotations
 
@@ -31,12 +35,12 @@ def _value_labels(values: Sequence[str]) -> Sequence[str]:
     """Labels fault and workload lists by kind and target, or by all fields if that is ambiguous."""
     entries = [_entries(value) for value in values]
     for describe in (_kind_and_targets, _all_fields):
-        found = [
+        texts = [
             value if listed is None else " + ".join(" ".join(describe(e)) for e in listed) or "none"
             for value, listed in zip(values, entries, strict=True)
         ]
-        if len(set(found)) == len(set(values)):
-            return found
+        if len(set(texts)) == len(set(values)):
+            return texts
     return values
 
 

@@ -1,4 +1,8 @@
-"""What a row keeps of its run's summary, for the page and the journal of a stress test."""
+"""The *story* of one run in a stress test: the part of its summary on harm and its causes.
+
+A stress test has too many runs to keep their whole summaries. It stores this excerpt with each full
+run, for its HTML page and for the journal from which it can resume.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +29,9 @@ from consensus.types import Quorum
 from scenarios.schema import Scenario
 
 MAX_FAULTS: Final = 7
+"""The maximum number of faults that a story describes."""
 ROUTINE: Final = (Topic.PERFORMANCE, Topic.ROUTINE)
-"""The rows that say nothing of harm."""
+"""The topics of the summary's rows that say nothing about harm, and so aren't stored."""
 
 
 class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
@@ -35,21 +40,21 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
 
     outcome: Outcome
     clock: Clock = Clock()
-    """It has no dates in the stories that releases up to 0.10.0 stored."""
+    """Converts the run's times to dates; it has none in stories of releases up to 0.10.0."""
     is_cut_short: bool
     money: Settlements
-    """The totals, impacts and setbacks, without the lists of parties and rows."""
+    """The run's totals and what the faults cost, without each party and settlement."""
     parties: tuple[PartyTable, ...]
     recovery: Recovery
     fork: ForkAccount | None = None
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
     alarms: tuple[str, ...] = ()
-    """The opening of the summary."""
+    """The opening sentences of the summary, on the worst concern."""
     faults: tuple[str, ...] = ()
-    """The lanes of the faults that had an effect."""
+    """The timeline's description of each fault that had an effect."""
     moves: tuple[str, ...] = ()
-    """The lane of the moves to standby sites."""
+    """The timeline's descriptions of the nodes that restarted at their standby sites."""
     rows: tuple[tuple[str, str], ...] = ()
     """The label and text of the summary's rows on harm and its causes; none up to 0.15.0."""
 
@@ -89,7 +94,8 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
 def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
     """The story of a run whose faults a study has chosen."""
     names = names_of(summary, scenario)
-    # The scenario's limits were written for its own faults, and the study counts those missed.
+    # Keep only the expectations on the results of verbs (actions such as ``pay``). The scenario's
+    # other limits were written for its own faults, and the study counts those missed by itself.
     verbs = tuple(line for line in summary.expectations if line.subject == "verb")
     overview = overview_of(replace(summary, expectations=verbs), scenario, names)
     story, timeline = overview.story, overview.timeline

@@ -1,4 +1,8 @@
-"""Replaces a scenario's workload and faults with a steady stream of trades, for ``costs``."""
+"""Replaces a scenario's workload and faults with a steady stream of trades, for ``chainsim costs``.
+
+A trade is a transfer of cash, or a DvP (delivery versus payment) of bonds against cash. The stream
+runs through a warm-up, and then through the sample that is measured.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,7 @@ MIN_SAMPLE: Final = 20
 """Trades to measure: ``SAMPLE``, or at low rates those of an hour but at least ``MIN_SAMPLE``."""
 MIN_SAMPLE_US: Final = 10_000_000
 MIN_BLOCKS: Final = 20
+"""A sample also lasts at least ``MIN_SAMPLE_US``, and at least this many block intervals."""
 WARM_UP_US: Final = 2_000_000
 
 
@@ -35,20 +40,32 @@ class Trades:
         keys = Keys(scenario.seed, scenario.consensus.signatures)
         genesis = make_genesis(scenario, keys)
         wanted = Dvp if kind == "dvp" else Transfers
-        own = (w for w in scenario.workload if isinstance(w, Transfers | Dvp) and type(w) is wanted)
-        model = next(own, None) or (_dvp(genesis) if kind == "dvp" else Transfers(rate=1, stop=0))
+        # Copy the scenario's own workload of this kind, if it has one.
+        own_workloads = (
+            w for w in scenario.workload if isinstance(w, Transfers | Dvp) and type(w) is wanted
+        )
+        template = next(own_workloads, None) or (
+            _dvp(genesis) if kind == "dvp" else Transfers(rate=1, stop=0)
+        )
         interval_us = scenario.consensus.block_interval
         start_us = 1_000_000
-        steps_us = 2 * model.step if isinstance(model, Dvp) else 0
+        # A DvP has three transactions (propose, accept, settle), each ``step`` apart.
+        steps_us = 2 * template.step if isinstance(template, Dvp) else 0
         self.kind: Final = kind
         self.per_hour: Final = per_hour
         self.since_us: Final = start_us + steps_us + WARM_UP_US + 2 * interval_us
         """The end of the warm-up."""
         shortest_us = max(MIN_SAMPLE_US, MIN_BLOCKS * interval_us, 4 * steps_us)
+        # The last term is the number of trades in ``shortest_us``, rounded up.
         count = max(MIN_SAMPLE, min(SAMPLE, per_hour), -(-shortest_us * per_hour // HOUR_US))
         stop_us = self.since_us + count * HOUR_US // per_hour
         workload = replace(
-            model, rate=per_hour, start=start_us, stop=stop_us, arrivals="even", within_hours=None
+            template,
+            rate=per_hour,
+            start=start_us,
+            stop=stop_us,
+            arrivals="even",
+            within_hours=None,
         )
         self.scenario: Final = replace(
             scenario,
@@ -66,6 +83,7 @@ class Trades:
 def _dvp(genesis: Genesis) -> Dvp:
     """A default DvP workload, in the bond series with the most dealers and exchanges as holders."""
     held = {(balance.account, balance.asset) for balance in genesis.balances}
+    # A ``dealer`` is a bank, and a ``vasp`` an exchange.
     traders = [
         party.id
         for party in genesis.parties

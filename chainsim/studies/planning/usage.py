@@ -1,4 +1,7 @@
-"""Counts a run's traffic, and the CPU work of the nodes that keep the ledger."""
+"""Counts a run's traffic, and the CPU work of the nodes that keep the ledger.
+
+``chainsim costs`` and ``run --vary`` attach a ``Meter`` to a simulation to get these totals.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ class Work(msgspec.Struct, kw_only=True):
 
 def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:
     """Combines two ``Work`` values field by field with ``formula``."""
-    return Work(**{it: formula(n, getattr(other, it)) for it, n in asdict(one).items()})
+    return Work(**{name: formula(n, getattr(other, name)) for name, n in asdict(one).items()})
 
 
 class Meter:
@@ -56,6 +59,10 @@ class Meter:
             self._add_work(record, 1)
 
     def _on_repeated(self, repeated: Repeated) -> None:
+        """Counts an idle period that the simulator skipped, as repetitions of one round of records.
+
+        Only the part of the period after ``since_us`` counts.
+        """
         measured_us = max(0, repeated.at_us - max(repeated.since_us, self._since_us))
         times = repeated.times * measured_us // (repeated.at_us - repeated.since_us)
         for record in repeated.records:
@@ -65,6 +72,7 @@ class Meter:
                 self._add_message(record, times)
 
     def _add_message(self, record: MessageMoved, times: int) -> None:
+        # A withdrawn message was counted as sent, but then dropped as a copy of a queued one.
         if record.what == "sent" or is_withdrawn(record):
             count = times if record.what == "sent" else -times
             self.messages[record.node, record.peer] += count

@@ -1,9 +1,12 @@
-"""Runs a scenario under several settings, and bisects a range of values.
+"""Measures a scenario under several settings (``run --vary``), and bisects a range of values.
 
     points = grid([("workload[0].rate", ("100/s", "200/s"))])
     row = measure(load("quick", points[0]), points[0])
 
-No fault is added. Each run is that of ``chainsim run`` with the same ``--set``.
+No fault is added. Each run is that of ``chainsim run`` with the same ``--set``, and gives one
+``RunRow``. Stress tests use these rows too, some of them *screened*: estimated quickly from a run
+of the market without consensus. A *steady load* is a workload with a rate. *Ledger nodes* are the
+validators and observers that keep the ledger.
 """
 
 from __future__ import annotations
@@ -134,8 +137,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     def load(self) -> ServedLoad | None:
         """The steady load that a varied setting belongs to, or else the first."""
         varied = {parse_setting(setting).path.partition(".")[0] for setting in self.point}
-        own = [load for load in self.loads if f"workload[{load.workload}]" in varied]
-        return next(iter(own or self.loads), None)
+        varied_loads = [load for load in self.loads if f"workload[{load.workload}]" in varied]
+        return next(iter(varied_loads or self.loads), None)
 
     @property
     def is_screened(self) -> bool:
@@ -251,7 +254,7 @@ def measure(
 
 
 def bottleneck_by_trial(scenario: Scenario, load: ServedLoad) -> Bottleneck | None:
-    """The bottleneck of a search's load, if a trial is possible. Raises ``Abandoned``."""
+    """Finds a load's bottleneck by further test runs; None if it can't. Raises ``Abandoned``."""
     with abandonable(), keeping_origin(scenario):
         return by_trial(scenario, load, checkpoint)
 
@@ -303,15 +306,20 @@ class MeteredRun:
         metrics = result.metrics | (
             self._searched.rates(result.measures.tables) if self._searched else {}
         )
-        inner = list(product(meter.work, meter.work))
+        ledger_links = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
-        own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
-        warnings = [check.doubt for check in own if check.doubt]
+        users_checks = [
+            check for check in result.checks if check.name in (scenario.expect.checks or ())
+        ]
+        warnings = [check.doubt for check in users_checks if check.doubt]
         warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
         warnings += missed_aside(result)
-        warnings += (each.text for each in concerns(result) if each.topic == "untested-faults")
+        warnings += (
+            concern.text for concern in concerns(result) if concern.topic == "untested-faults"
+        )
         bottleneck = identify(self._utilisation)
         loads = result.measures.tables.loads
+        # Pass on the bottleneck of the measured period, so that it isn't identified again.
         known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
         row = RunRow(
             point=point,
@@ -325,8 +333,8 @@ class MeteredRun:
             sent_per_hour=metrics.get("sent_rate"),
             final_per_hour=metrics.get("final_rate"),
             bytes_sent=meter.bytes.total(),
-            agreement_messages=sum(meter.messages[link] for link in inner),
-            agreement_bytes=sum(meter.bytes[link] for link in inner),
+            agreement_messages=sum(meter.messages[link] for link in ledger_links),
+            agreement_bytes=sum(meter.bytes[link] for link in ledger_links),
             signatures=sum(work.signatures for work in meter.work.values()),
             verifications=sum(work.verifications for work in meter.work.values()),
             load_us=None if steady is None else steady.length_us,
@@ -334,7 +342,11 @@ class MeteredRun:
             bottleneck=bottleneck,
             failures=tuple(complaints(result, scenario.expect)),
             undecided=outcome.undecided,
-            at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
+            at_most={
+                name: figure.at_most
+                for name, figure in figures.items()
+                if figure.at_most is not None
+            },
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
@@ -374,6 +386,7 @@ def _verdict(outcome: Outcome) -> Verdict:
 
 
 def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:
+    """Describes each fault that had no effect, with the reason."""
     for fault in faults:
         if fault.no_effect:
             yield f"{' '.join((fault.kind, *fault.nodes))} ({fault.no_effect})"
@@ -400,6 +413,7 @@ class Search:
         self._unit = one[2] or ""
         is_share = (low, high) == ("0", "1")
         is_time = self._unit in ("s", "m", "h", "d")
+        # Try only whole numbers, unless the ends have decimals, or are times or the shares 0 and 1.
         self._integral = not (is_share or is_time or "." in one[1] + other[1])
         self.tolerance = TOLERANCE
         self._runs = 0
@@ -446,9 +460,9 @@ class Search:
 
     def number(self, value: str) -> Decimal:
         """The numeric part of ``value``, without its unit."""
-        found = _QUANTITY.fullmatch(value)
-        assert found is not None
-        return Decimal(found[1])
+        match = _QUANTITY.fullmatch(value)
+        assert match is not None
+        return Decimal(match[1])
 
     @property
     def answer(self) -> tuple[str, str]:

@@ -1,4 +1,10 @@
-"""Screens all rows of a stress test, and then runs those in full that its outputs rely on."""
+"""Screens all outages of a stress test, and then confirms those that its outputs rely on.
+
+*Screening* is a quick estimate from a run without consensus, and *confirming* is a full run. Each
+outage is a *task*, known by its index, and its result is a *row*. The tasks of one *market* have
+the same settings and seed. Their full runs can branch off one *shared run* without faults
+(``shared_run.py``), in forked processes.
+"""
 
 from __future__ import annotations
 
@@ -32,15 +38,18 @@ from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario
 
 Selection = Callable[[Ranking], Iterable[RunRow]]
+"""Picks the rows of a ranking that must run in full."""
 _Stage = Callable[[Sequence[int]], None]
+"""Screens or runs the tasks with the given indexes."""
 
 MAX_BATCH: Final = 64
-"""The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
+"""The most rows that a worker screens at once. Each batch repeats the run without faults."""
 MAX_SHARED_RUNS: Final = 8
 """The most markets whose shared runs stay in memory, however many jobs there are."""
 MEETS_ORDER: Final = (
     "such an outage or its backlog could meet an authority's order, its lifting or a vault's report"
 )
+"""Why screening discards some estimates: it can't tell what comes first in such a race."""
 
 
 def confirming(count: int) -> str:
@@ -72,6 +81,7 @@ class ScreenedRuns(Runs):
         super().__init__(variants, seeds, say, grid=grid)
         self._selections: Final = (*confirms, longest_halts)
         self._tolerated: Final = NotScreenable if falls_back else NeedsFullRuns
+        """The exception from screening after which the tasks run in full instead."""
         self._preview: Final = preview
         self._shared: Final[dict[Market, SharedRun]] = {}
         """The shared runs in memory."""
@@ -97,6 +107,7 @@ class ScreenedRuns(Runs):
                 self._test(screen_rows, partial(self._run_on, executor))
 
     def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
+        """Screen each round of tasks, and then run the selected rows in full."""
         for indexes in self._rounds():
             # The rows are grouped by their obstacle, so that many markets need only one sentence.
             unscreened: dict[str, list[int]] = {}
@@ -132,6 +143,7 @@ class ScreenedRuns(Runs):
         return words
 
     def _unconfirmed(self) -> list[int]:
+        """The tasks that a selection picks, but that are still only screened."""
         ranking = Ranking(self._variants.figure or "", self.rows, outages=self._variants.outages)
         selected = chain.from_iterable(select(ranking) for select in self._selections)
         wanted = {(row.point, row.seed) for row in selected if row.is_screened}
@@ -145,6 +157,7 @@ class ScreenedRuns(Runs):
         tasks = {index: self._tasks[index] for index in indexes}
         settings, _ = self._market_of(indexes[0])
         screening = self._screenings.of(tasks[indexes[0]][0], settings)
+        # With one market, its shared run can begin on a spare job during the screening.
         # Among several markets, it is still unknown which will need full runs.
         markets = self._by_market(range(self.total))
         if forks.jobs > 1 and len(markets) == 1 and self._can_share(markets[0]):
@@ -152,14 +165,15 @@ class ScreenedRuns(Runs):
         screening.screen(tasks, forks, self._save)
 
     def _run_here(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
+        """Run tasks in full, in forks of this process; from a shared run where possible."""
         branches = []
-        for own in self._by_market(indexes):
-            if self._can_share(own):
-                branches.append(own)
+        for market_tasks in self._by_market(indexes):
+            if self._can_share(market_tasks):
+                branches.append(market_tasks)
             else:
-                self._run_from_start(forks, own)
+                self._run_from_start(forks, market_tasks)
         # The shared runs of an earlier round are used before others displace them.
-        branches.sort(key=lambda own: self._market_of(own[0]) not in self._shared)
+        branches.sort(key=lambda market_tasks: self._market_of(market_tasks[0]) not in self._shared)
         room = _room_for_shared_runs(forks)
         for first in range(0, len(branches), room):
             batch = branches[first : first + room]
@@ -182,14 +196,14 @@ class ScreenedRuns(Runs):
     def _share(self, forks: Forks[RunRow], groups: Sequence[Sequence[int]]) -> None:
         """Begin the shared runs for these groups of tasks, in place of others if there is no room.
         Each group is of one market, and has the tasks that are most likely to run."""
-        markets = {self._market_of(own[0]): own for own in groups}
-        for market, own in markets.items():
+        markets = {self._market_of(market_tasks[0]): market_tasks for market_tasks in groups}
+        for market, market_tasks in markets.items():
             if market in self._shared:
                 continue
             if len(self._shared) == _room_for_shared_runs(forks):
                 unused = [other for other in self._shared if other not in markets]
                 self._shared.pop(unused[-1]).close()
-            self._shared[market] = SharedRun(self._tasks_like(own[0]), forks, own)
+            self._shared[market] = SharedRun(self._tasks_like(market_tasks[0]), forks, market_tasks)
             forks.wait_for_room()
 
     def _run_from_start(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:

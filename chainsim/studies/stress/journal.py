@@ -1,4 +1,9 @@
-"""Keeps the finished rows of a stress test, so that it can resume after any interruption."""
+"""Keeps the finished results of a stress test on disk, so that it can resume.
+
+A *row* is the result of one outage, either *screened* (estimated without consensus) or from a full
+run. A ``Point`` is a tuple of ``PATH=VALUE`` overrides. A second file keeps the results of the
+*search*, which looks for the most harmful time at which each target's outage could start.
+"""
 
 from __future__ import annotations
 
@@ -42,11 +47,12 @@ class Searched(msgspec.Struct, frozen=True):
 
 
 class _Header(msgspec.Struct, frozen=True):
-    """All that decides a row, apart from its own settings and seed."""
+    """Everything that decides a row, apart from the row's own settings and seed."""
 
     format: int
     version: str
     inputs: str
+    """A hash of the scenarios and of the user's code."""
 
 
 class Journal:
@@ -60,9 +66,11 @@ class Journal:
         """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
         names = code_in(variants.scenarios.values())
         code = {name: running_digest(name) for name in names}
+        # If the digest of some code is unknown, that code may have changed, so nothing is reused.
         resume = resume and UNKNOWN not in code.values()
         header = _Header(FORMAT, __version__, _digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
+        """The saved rows by (point, seed, whether screened)."""
         self._searches: Final[dict[tuple[Point, int, tuple[Target, ...]], Searched]] = {}
         with writing(folder):
             self.folder: Final = _own_folder(folder, header)

@@ -1,4 +1,11 @@
-"""Ranks the runs of ``--vary`` by a figure, the worst first."""
+"""Ranks the runs of a stress test or of ``run --vary`` by a figure, such as failed value; worst
+first.
+
+Each run (*row*) takes one *target*, such as a city or a bank, down from some start. The starts come
+from a regular *grid*, or from a *search* for the most harmful ones. A *remedy* is a combination of
+the other varied settings. A *screened* row is a quick estimate, which a full run may *confirm*. A
+*hold-up* is the most value that waits at one moment because of the outage.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +35,8 @@ TIE_BREAKERS: Final = ("time_down", "longest_wait")
 
 
 class Place(NamedTuple):
-    """A run's place in one order, from 1; ``asset`` is that of the figure if it is money."""
+    """A run's rank in the order of one asset, counted from 1. ``asset`` is empty unless the figure
+    is one of money."""
 
     rank: int
     asset: str
@@ -79,11 +87,11 @@ class Ranking:
         self.settings: Final = settings or Settings()
         """The wording of the varied settings."""
         self.untried: Final = untried or {}
-        """The costly starts that none of the runs has."""
+        """The kinds of harmful start that none of the runs covers, each with a time that would."""
         self.outages: Final = outages or {}
         self.background: Final = background or Background()
         self.node_label: Callable[[str], str] = shown_node
-        self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
+        self.is_screened: Final = any(row.is_screened or row.estimate is not None for row in rows)
         self.asks_screening: Final = asks_screening or self.is_screened
         """Whether exports say how each row ran, even if all had to run in full."""
         self.fixed_faults: Final = fixed_faults
@@ -91,10 +99,12 @@ class Ranking:
         self.metric: Final = METRICS[figure]
         self.is_money: Final = self.metric.per_asset
         known = dict.fromkeys(asset for row in rows for asset in row.money.assets)
-        harmed = [it for it in known if self.is_money and any(self.value(r, it) for r in rows)]
+        harmed = [
+            asset for asset in known if self.is_money and any(self.value(r, asset) for r in rows)
+        ]
         self.assets: Final = harmed or (list(known)[:1] if self.is_money and known else [""])
-        """The assets in which the figure is above zero in any run, or else the first; for a
-        metric, one empty name."""
+        """The assets in which the figure is above zero in any run, or else the first. If the figure
+        isn't one of money, this is one empty name."""
         self.orders: Final = {asset: self._order(rows, asset) for asset in self.assets}
 
     def with_names(self, validators: Collection[str] = ()) -> Ranking:
@@ -138,26 +148,28 @@ class Ranking:
             yield row.money.lasting_hold_up(asset)
         yield -(value or 0) if self.metric.lower_is_worse else value or 0
         if self.figure == HELD_UP and value:
-            # The figure ignores duration. A confirmed run keeps its estimate here: its latencies
-            # differ slightly, which could put it behind each equal run that is only screened.
-            # Milliseconds don't count, or they would put a pair before the bank that explains it.
+            # The amount ignores duration, so break ties by the delay. A confirmed run uses its
+            # estimate: its latencies differ slightly, which could put it behind each equal run that
+            # is only screened. The delay is rounded to seconds, or else milliseconds could rank a
+            # pair of banks before the one bank that explains its harm.
             yield round((row.estimate or row.money).amount(asset, DELAY) or 0, -6)
         if self.is_money:
             yield row.money.impact(asset).still_open
             yield from (row.money.amount(asset, name) or 0 for name in HARM_TIE_BREAKERS)
             yield row.money.lasting_hold_up(asset)
             yield from (row.money.amount(asset, name) or 0 for name in MINOR_TIE_BREAKERS)
-        # An outage of the grid may do its harm only by ending exactly at a deadline. A start of the
-        # search is the last that catches an instruction, and so leaves the widest margin.
+        # Prefer a start that the search added. An outage of the grid may do its harm only by ending
+        # exactly at a deadline, whereas the search's is the last that catches a transaction, and so
+        # leaves the widest margin.
         yield self.outages[row.point].is_added if row.point in self.outages else False
         yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
     def worst_seeds(self, asset: str) -> list[RunRow]:
         """The worst run of each combination of settings, in the order of one asset."""
-        found: dict[Point, RunRow] = {}
+        worst_by_point: dict[Point, RunRow] = {}
         for row in self.orders[asset]:
-            found.setdefault(row.point, row)
-        return list(found.values())
+            worst_by_point.setdefault(row.point, row)
+        return list(worst_by_point.values())
 
     def places(self) -> list[Place]:
         """Every run once, at its highest place among the assets in which it does harm."""
@@ -167,7 +179,9 @@ class Ranking:
             for rank, row in enumerate(order, 1)
             if asset == self.assets[0] or self.value(row, asset)
         ]
-        places.sort(key=lambda it: (self.is_money and not self.value(it.row, it.asset), it.rank))
+        places.sort(
+            key=lambda place: (self.is_money and not self.value(place.row, place.asset), place.rank)
+        )
         best: dict[tuple[Point, int], Place] = {}
         for place in places:
             best.setdefault((place.row.point, place.row.seed), place)

@@ -1,4 +1,12 @@
-"""Runs each combination of settings in full, and keeps the finished rows."""
+"""Runs each combination of settings of a stress test or of ``run --vary``, and keeps the results.
+
+A *task* is one scenario with its ``Point`` of overrides, known by its index, and its result is a
+*row*. ``chainsim stress`` begins with a *grid* of outages. It then adds the most harmful starts
+that a search finds, and perhaps outages of pairs of institutions. So the tasks come in *rounds*.
+
+Every run here is a full simulation. The subclass in ``confirmation.py`` first *screens* them, which
+is a quick estimate without consensus.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +65,8 @@ class Runs:
         *,
         grid: OutageGrid | None = None,
     ) -> None:
-        """The ``grid`` of ``chainsim stress`` gains the worst starts, and any pairs."""
+        """With a ``grid``, the test also runs the worst starts that a search finds, and any
+        pairs."""
         require_small_grid((len(variants.points), seeds))
         self._variants: Final = variants
         self._seeds: Final = seeds
@@ -96,6 +105,8 @@ class Runs:
         """The finished runs, of which there must be one, in the order of the test's figure."""
         variants = self._variants
         assert variants.figure is not None
+        # The number of Byzantine validators that each remedy (combination of other settings)
+        # tolerates.
         dishonest = {}
         for point, scenario in variants.scenarios.items():
             remedy = (variants.outages.get(point) or read_outage(point)).remedy
@@ -107,7 +118,7 @@ class Runs:
             sketched=search.sketched if search else 0,
             has_equal_seeds=self._has_equal_seeds,
             dishonest=dishonest,
-            has_own_checks=any(it.expect.checks for it in variants.scenarios.values()),
+            has_own_checks=any(scenario.expect.checks for scenario in variants.scenarios.values()),
             is_provisional=is_provisional,
             beyond_budget=frozenset(search.beyond_budget if search else ()),
         )
@@ -125,6 +136,7 @@ class Runs:
 
     @cached_property
     def _has_equal_seeds(self) -> bool:
+        """Whether the first two seeds give the same transactions on each day, as a log does."""
         if self._seeds == 1 or self._grid is None:
             return False
         days = {outage.day: point for point, outage in self._variants.outages.items()}
@@ -163,12 +175,13 @@ class Runs:
         pool = workers(jobs, where, say=self._say, scenarios=scenarios, on_fallback=on_fallback)
         with pool as (executor, count):
             for indexes in self._rounds():
-                if count == 1 and where == LOCAL:  # it can't be polled, so each run reports
+                # A run in this process can't be polled, so it reports its own progress.
+                if count == 1 and where == LOCAL:
                     for market in self._by_market(indexes):
                         for index in self._restore(market, is_screened=False):
                             self._save(index, measure(*self._tasks[index], progress=self._report))
                 else:
-                    for_workers = [index for own in self._by_market(indexes) for index in own]
+                    for_workers = [index for market in self._by_market(indexes) for index in market]
                     self._run_on(executor, self._restore(for_workers, is_screened=False))
 
     def _rounds(self) -> Iterator[Sequence[int]]:
@@ -254,6 +267,8 @@ class Runs:
         self._keep(index, row)
 
     def _keep(self, index: int, row: RunRow) -> None:
+        """Store a task's row. A full run that replaces a screened one keeps that as its
+        estimate."""
         if screened := self._finished.get(index):
             row = replace(row, estimate=screened.money)
         self._finished[index] = row

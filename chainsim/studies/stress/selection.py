@@ -1,6 +1,11 @@
-"""Selects the runs that the outputs of a stress test quote.
+"""Selects the runs that the outputs of a stress test quote, such as the one in which most fails.
 
-Confirmation and the findings call the same functions, so whatever is quoted has run in full.
+Most runs are only *screened* (estimated without consensus). The stage that confirms runs in full
+and the findings call the same functions here, so whatever is quoted has run in full.
+
+A run takes one *target*, such as a city or a bank, down. A *remedy* is a combination of the other
+varied settings. A *hold-up* is the most value that waits at one moment because of the outage, and a
+*halt* is a stop of the whole network.
 """
 
 from __future__ import annotations
@@ -27,7 +32,9 @@ class Quoted(NamedTuple):
     hold_up: RunRow | None
     """The largest hold-up in which anything waits for a minute or more."""
     failure: RunRow | None
+    """The run in which most value fails to settle."""
     finish: RunRow | None
+    """The run whose settlement ends latest after the market's close."""
     overrun: RunRow | None
     """The run in which most value settles after the close."""
     institution: RunRow | None
@@ -108,7 +115,7 @@ def critical_institutions(ranking: Ranking) -> list[Target]:
 
 
 def whole_minutes(us: int) -> int:
-    """A lateness, rounded as the story of its run rounds it."""
+    """Round a length of time to minutes, in the same way as a run's own summary does."""
     return business_minutes(us, CLOCK_DAY_US)
 
 
@@ -121,9 +128,9 @@ def quoted_rows(ranking: Ranking) -> Iterator[RunRow]:
     """Yield the runs that the findings quote."""
     first, *others = by_setting(ranking)
     for asset in ranking.assets[:MAX_ASSETS]:
-        own = quoted(ranking, first, asset)
+        quoted_runs = quoted(ranking, first, asset)
         # Even a test that finds no harm shows one full run, so that the checks have judged one.
-        yield from filter(None, own) if any(own) else first[:1]
+        yield from filter(None, quoted_runs) if any(quoted_runs) else first[:1]
         for rows in others:
             other = quoted(ranking, rows, asset)
             yield from filter(None, (other.hold_up, other.failure))
@@ -137,6 +144,7 @@ def leading_rows(ranking: Ranking) -> Iterator[RunRow]:
         failed = [row.money.amount(asset, "value_failed") or 0 for row in order]
         yield from order[:LEADING]
         yield order[failed.index(max(failed))]
+        # Going from best to worst leaves the worst row of each setting in the dict.
         yield from {market_settings(row.point): row for row in reversed(order)}.values()
 
 
@@ -148,7 +156,8 @@ def longest_halts(ranking: Ranking) -> Iterator[RunRow]:
         # A full run's halt differs a little from its estimate. If a confirmed halt did not win
         # within a margin, the same halt would be confirmed again at each of its starts.
         margin_us = 0 if row.is_screened else MINUTE_US
-        if row.halt_us > MINUTE_US:  # a whole minute could hide a doubled time-out
+        # A long halt gets at most 4 %, since a whole minute could hide a doubled time-out.
+        if row.halt_us > MINUTE_US:
             margin_us = min(margin_us, row.halt_us // 25)
         return row.halt_us + margin_us, *ranking.badness(row, ranking.assets[0])
 

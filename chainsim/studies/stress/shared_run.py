@@ -1,4 +1,7 @@
-"""One full run without faults, from which outages branch off, and which ends as their baseline.
+"""Saves time in a stress test: its outages branch off one shared run without faults.
+
+Until an outage starts, its run equals that without faults, so that part is simulated only once. The
+shared run then continues to its end, as the *baseline* with which each outage is compared.
 
     snapshot at 09:00 ──> snapshot at 11:00 ──> … ──> the rest of the baseline
         └─> outage            ├─> outage
@@ -6,7 +9,7 @@
 
 Each of these is a process. Just before a start, the run continues in a fork, and its old process
 sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
-snapshot forks a branch, which adds an outage's faults and sends its row to the main process.
+snapshot forks a branch, which adds an outage's faults and sends its result to the main process.
 
 ``runs.paired_runs.branching`` explains why a branch equals a run that had its faults from the
 start.
@@ -46,7 +49,7 @@ from chainsim.studies.stress.screening.refusals import obstacle_in
 from scenarios.schema import Scenario
 
 MAX_SNAPSHOTS: Final = 8
-"""The limit for one run. Each snapshot keeps a copy of the memory that changes until the next."""
+"""The most snapshots of one run. Each keeps a copy of the memory that changes until the next."""
 _INDEX_BYTES: Final = 4
 _ACKNOWLEDGEMENT: Final = b"A"
 
@@ -97,6 +100,7 @@ class SharedRun:
         differ from the first only in its faults, which must not begin sooner."""
         scenario, point = task or self._tasks[index]
         own_us = start_us(scenario)
+        # Ask the latest snapshot before the outage, and pass it a pipe for the result.
         snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= own_us)]
         reader, writer = Pipe()
         self._forks.expect(reader, on_row)
@@ -109,7 +113,8 @@ class SharedRun:
             self._forks.wait_until_readable(snapshot)
             with suppress(ConnectionError):
                 snapshot.recv(len(_ACKNOWLEDGEMENT))
-        # Only now is there a receiver, without which many faults would fill the pipe for good.
+        # Send the faults only now that the snapshot reads the pipe: many of them could fill it, and
+        # block this process for good.
         with suppress(ConnectionError):
             reader.send((scenario.faults, point))
         self._forks.wait_for_room()
@@ -130,7 +135,7 @@ class SharedRun:
     # The methods below run in forks.
 
     def _begin(self) -> None:
-        # A collection would copy every page that a fork shares.
+        # A garbage collection would touch, and so copy, every page that a fork shares.
         with gc_disabled(), keeping_origin(self._market):
             self._continue(MeteredRun(self._market))
 
@@ -163,11 +168,14 @@ class SharedRun:
             inbox.sendall(_ACKNOWLEDGEMENT)
             with Connection(descriptor) as writer:
                 faults, point = writer.recv()
-                like, _ = self._tasks.get(int.from_bytes(index)) or self._tasks[min(self._tasks)]
-                branch = partial(self._branch, run, replace(like, faults=faults), point)
+                template, _ = (
+                    self._tasks.get(int.from_bytes(index)) or self._tasks[min(self._tasks)]
+                )
+                branch = partial(self._branch, run, replace(template, faults=faults), point)
                 self._children.fork(partial(send_result, branch, writer))
 
     def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> RunRow:
+        """Finish the run with an outage's faults, or run it from the start if it can't branch."""
         simulation = run.simulation
         has_same_nodes = has_usual_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:

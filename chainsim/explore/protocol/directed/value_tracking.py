@@ -1,5 +1,8 @@
 """Infers which proposed values a message supports, without knowing the protocol.
 
+The directed search uses this to tell votes for conflicting values apart. A *token* is a short
+string that a protocol under test proposes in place of a batch of requests. Each token is one value.
+
 This is taint tracking, with tokens as the sources. A message that contains a token supports the
 values in the part around that token, which is usually a block. Any other message supports the
 values of the ids (hashes) in it. A new id inherits the values of the event that made a node use it:
@@ -41,6 +44,7 @@ class _PartValues(NamedTuple):
     around_tokens: ValueSet
     """The values of the outermost parts that contain a token; empty if none does."""
     overall: ValueSet
+    """The values of all tokens and ids in the part."""
 
 
 @lru_cache(maxsize=4096)
@@ -49,6 +53,7 @@ def is_id(text: str) -> bool:
     digits = text.rpartition(":")[2] if text.startswith("@") else text
     if len(digits) < MIN_ID_LENGTH:
         return False
+    # An id is either hexadecimal, or has at least two decimal digits.
     return not digits.strip("0123456789abcdef") or sum(map(str.isdigit, digits)) > 1
 
 
@@ -56,6 +61,7 @@ class ValueTracker:
     """Maps the tokens, ids and messages of one run to the values that they stand for."""
 
     def __init__(self, kernel: Kernel, lies: Lies) -> None:
+        """``kernel`` runs the protocol's nodes; ``lies`` decodes their messages as JSON."""
         self._kernel: Final = kernel
         self._lies: Final = lies
         self._forged_tokens: Final = {own_token(kernel.processes[id_]) for id_ in kernel.byzantine}
@@ -67,6 +73,7 @@ class ValueTracker:
         self._statements: Final[dict[Message, Statement]] = {}
 
     def of_token(self, token: str | None) -> ValueSet:
+        """The set with only this token's value. A new token gets the next free bit."""
         if token is None:
             return 0
         return self._of_tokens.setdefault(token, 1 << len(self._of_tokens))
@@ -99,7 +106,11 @@ class ValueTracker:
         return part_values.around_tokens or part_values.overall
 
     def _read(self, holder: Any, cause: ValueSet, parent: ValueSet) -> _PartValues:
-        """Find the values in a JSON list or object. Its sender builds on the values ``parent``."""
+        """Find the values in a JSON list or object, and remember those of its new ids.
+
+        ``cause`` has the values of the event that triggered the message, and ``parent`` those that
+        its sender sent last.
+        """
         around_tokens = overall = 0
         holds_token = False
         new_ids = []

@@ -1,1 +1,1 @@
-"""Charts of a variation. They need Matplotlib, from the extra ``report``."""
+"""Charts for ``run --vary``. They need Matplotlib, which the extra ``report`` installs."""

@@ -1,4 +1,8 @@
-"""Plots the latency of a steady load against the rate served."""
+"""Plots latency against throughput, for runs of one scenario at several rates of load.
+
+The *offered* rate is what clients send, and the rate *served* what the network completes. A
+``RunRow`` has one run's measurements, and its ``point`` is its combination of settings.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.tables.metrics import LOAD_PERCENTILES
 
 PANELS: Final = ("p50", "p99")
+"""The latency percentile of each panel."""
 
 
 def rate_label(rows: Sequence[RunRow]) -> str:
@@ -28,6 +33,7 @@ def plot_latency(figure: Figure, rows: Sequence[RunRow]) -> None:
     lines: dict[Point, list[list[RunRow]]] = {}
     for point, runs in by_point(rows).items():
         lines.setdefault(point[:-1], []).append(runs)
+    # Name each line after its other settings, as in "protocol qbft, loss 0.05".
     names = [""]
     if others := rows[0].point[:-1]:
         pairs = (zip(headings(others), values, strict=True) for values in labels(list(lines)))
@@ -53,7 +59,9 @@ def _line(axes: Any, label: str, groups: list[list[RunRow]], name: str) -> None:
     """Plots one figure in the order of the offered rates, with hollow markers where the network
     fell behind."""
     rates, seconds, hollow = [], [], []
-    for runs in sorted(groups, key=lambda it: it[0].load.offered_per_hour if it[0].load else 0):
+    for runs in sorted(
+        groups, key=lambda seeds: seeds[0].load.offered_per_hour if seeds[0].load else 0
+    ):
         served, latency = median_served(runs), median_figure(name, runs)
         if served is not None and latency is not None:
             rates.append(served / 3600)

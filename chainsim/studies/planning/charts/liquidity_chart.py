@@ -1,4 +1,8 @@
-"""Plots unsettled value, late value and mean delay against the parties' cash or a haircut."""
+"""Plots unsettled value, late value and mean delay against liquidity, for ``run --vary``.
+
+Liquidity is the parties' opening cash, or the haircut on the collateral for their credit. Each
+``RunRow`` has the measurements of one run.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +28,10 @@ AXES: Final = {
     ".cash_scale": ("opening cash, in % of the stated balances", 100),
     ".haircut": ("haircut, in %", 1),
 }
-"""For each setting of liquidity: the label of its axis, and the percent that 1 stands for."""
+"""The end of a setting's path -> (the label of its axis, the factor from its value to percent)."""
 
 Curves = dict[str, dict[float, list[RunRow]]]
-"""The runs by the label of the other settings, and by their place on the axis."""
+"""The runs by the label of the other settings (one curve each), and then by their x value."""
 
 
 def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
@@ -53,6 +57,7 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
 def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
     """The label of the horizontal axis, and the curves along it."""
     paths = [parse_setting(setting).path for setting in rows[0].point]
+    # The first varied setting that has an entry in ``AXES`` becomes the horizontal axis.
     index, (label, percent) = next(
         (index, axis)
         for ending, axis in AXES.items()
@@ -81,6 +86,7 @@ def _unit(rows: Sequence[RunRow], name: str, asset: str) -> tuple[str, int]:
 
 
 def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
+    """Plots one figure's curves in units of ``size``, and marks values that are lower bounds."""
     bounded = []
     for label, curve in curves.items():
         places = sorted(curve)
@@ -101,7 +107,7 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
 
 
 def _over_seeds(name: str, runs: Sequence[RunRow], asset: str) -> Measured | None:
-    """As in the table: the median of a delay, but the worst amount, lest a rare loss be hidden."""
+    """Sums up the seeds: the median of a delay, but the worst amount, to show a rare loss."""
     if name == "mean_delay":
         return median_figure(name, runs, asset)
     return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)

@@ -1,4 +1,8 @@
-"""Plots throughput and finality against a varied setting, or harm to money against liquidity."""
+"""Draws the chart of ``run --vary``, with one point for each combination of the varied settings.
+
+By default, it shows throughput and finality (the wait until a transaction is final). A varied rate
+gets ``latency_chart`` instead, and varied cash or credit gets ``liquidity_chart``.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,8 @@ PANELS: Final = {
     "load": ("transactions a second", 3600),
     "finality": ("seconds until final", 1_000_000),
 }
-"""(axis label, size of its unit) for each ``Metric.row`` whose columns are plotted."""
+"""A group of metrics (``Metric.row``) -> the label of its panel's axis, and the divisor that
+converts its values (per hour, or microseconds) to that unit."""
 
 
 @own_settings()
@@ -64,10 +69,13 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
-    panels[-1].set_xlabel(literal(", ".join(parse_setting(it).path for it in rows[0].point)))
+    panels[-1].set_xlabel(
+        literal(", ".join(parse_setting(setting).path for setting in rows[0].point))
+    )
 
 
 def _served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:
+    """Plots the rate that clients offered, and the rate that the network served."""
     offered = [runs[0].load.offered_per_hour if runs[0].load else None for runs in groups]
     for label, rates in (("offered", offered), ("served", map(median_served, groups))):
         heights = [float("nan") if per_hour is None else per_hour / 3600 for per_hour in rates]
@@ -78,7 +86,7 @@ def _line(axes: Any, ticks: list[str], groups: list[list[RunRow]], name: str, un
     """Plots a figure's median over the runs of each setting, with a gap where no run has it, and an
     upward arrow where it is a lower bound."""
     medians = [median_figure(name, runs) for runs in groups]
-    heights = [it.value / unit if it else float("nan") for it in medians]
+    heights = [median.value / unit if median else float("nan") for median in medians]
     axes.plot(ticks, heights, marker="o", label=METRICS[name].label)
     for tick, height, median in zip(ticks, heights, medians, strict=True):
         if median and median.at_least:

@@ -1,1 +1,4 @@
-"""Derives typed findings from the ranked runs, and puts them into sentences and tables."""
+"""Derives a stress test's conclusions from its ranked runs, as sentences and tables.
+
+``analysis.py`` computes the typed findings of ``values.py``, which the other modules word.
+"""

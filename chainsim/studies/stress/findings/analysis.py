@@ -1,4 +1,12 @@
-"""Derives the ``Findings`` of a stress test from its ranked runs."""
+"""Derives the ``Findings`` of a stress test, such as its largest failure, from its ranked runs.
+
+Each run (*row*) takes one *target*, such as a city or a bank, down from some start. A *remedy* or
+*setting* is a combination of the other varied values, and a *sample* is one day and seed. A row is
+*screened* (a quick estimate) unless a full run has *confirmed* it.
+
+A *hold-up* is the most value that waits at one moment because of the outage, and a *halt* a stop of
+the whole network. A *setback* is a group of settlements that were delayed or failed for one reason.
+"""
 
 from __future__ import annotations
 
@@ -58,6 +66,7 @@ class Analysis:
         self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
         self._entry_nodes: Final = {(node,) for node in used_entry_nodes(self.scenario)}
         self._cases: Final = cases(self.ranking)
+        """The labels of each combination's target, start and other settings."""
         self._clocks: Final[dict[Point, Clock]] = {}
         self._settings: Final = by_setting(ranking)
         self.rows: Final = self._settings[0]
@@ -66,7 +75,8 @@ class Analysis:
         self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
         self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
         self._scope: Final = self._scope_of(self.rows)
-        # An estimate may assume a worse leader than any run has met.
+        # Find each target's longest halt. An estimate may assume a worse leader than any run has
+        # met, so the longest confirmed halt caps the others.
         confirmed = [row for row in self.rows if not row.is_screened and ranking.is_complete]
         longest_us = max(row.halt_us for row in confirmed or self.rows)
         halts_us: dict[str, int] = {}
@@ -155,6 +165,7 @@ class Analysis:
         return self.clock(row.point).moment(fault.at or 0)
 
     def _target(self, row: RunRow) -> str:
+        """The name of a run's target: from the varied settings, or else from its fault."""
         case = self._cases[row.point]
         if name := case.name if self._names_remedy else case.target:
             return name
@@ -168,6 +179,7 @@ class Analysis:
         return ", ".join(filter(None, (self._cases[row.point].day, seed)))
 
     def _scope_of(self, rows: Sequence[RunRow]) -> Scope:
+        """Count the targets, starts, days and samples that these runs cover."""
         ranking = self.ranking
         grid = [row for row in rows if not ranking.outage(row).is_added]
         # An interruption may have left nothing but added outages.
@@ -176,7 +188,7 @@ class Analysis:
         cities = sum(outage.is_city for outage in targets.values())
         pairs = sum(outage.is_pair for outage in targets.values())
         has_software = any(outage.is_software for outage in targets.values())
-        has_standbys = any(any(stated_standbys(it)) for it in self.scenarios.values())
+        has_standbys = any(any(stated_standbys(scenario)) for scenario in self.scenarios.values())
         faults = [self._fault(row) for row in rows]
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
@@ -196,7 +208,7 @@ class Analysis:
             has_real_days=self.clock(rows[0].point).is_real,
             pairs=pairs,
             has_software=has_software,
-            hits_standbys=has_standbys and any(it.sites for it in ranking.outages.values()),
+            hits_standbys=has_standbys and any(outage.sites for outage in ranking.outages.values()),
             entry_nodes=len(self._entry_nodes.intersection(targets)),
             starts_tried=ranking.background.sketched,
             has_equal_seeds=ranking.background.has_equal_seeds,
@@ -205,13 +217,15 @@ class Analysis:
         )
 
     def _section(self, asset: str) -> Section:
-        own = quoted(self.ranking, self.rows, asset)
+        """Collect the findings on one asset."""
+        quoted_runs = quoted(self.ranking, self.rows, asset)
         order = sorted(
             self.rows, key=lambda row: list(self.ranking.badness(row, asset)), reverse=True
         )
         worst_runs: dict[str, RunRow] = {}
-        for row in filter(None, (own.worst, *order)):
+        for row in filter(None, (quoted_runs.worst, *order)):
             worst_runs.setdefault(self._target(row), row)
+        # With several samples, find the most critical target of each.
         critical: dict[str, str | None] = {}
         for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
             sample = quoted(self.ranking, rows, asset)
@@ -220,15 +234,17 @@ class Analysis:
             critical[self._sample(rows[0])] = self._target(worst) if worst else None
         return Section(
             asset=asset or next(iter(self.rows[0].money.assets), ""),
-            worst=self._optional(own.worst, asset),
-            hold_up=self._hold_up(own.hold_up, own.institution, asset) if own.hold_up else None,
-            failure=self._failure(own.failure, asset) if own.failure else None,
-            finish=self._finish(own.finish, asset) if own.finish else None,
-            overrun=self._finish(own.overrun, asset) if own.overrun else None,
+            worst=self._optional(quoted_runs.worst, asset),
+            hold_up=self._hold_up(quoted_runs.hold_up, quoted_runs.institution, asset)
+            if quoted_runs.hold_up
+            else None,
+            failure=self._failure(quoted_runs.failure, asset) if quoted_runs.failure else None,
+            finish=self._finish(quoted_runs.finish, asset) if quoted_runs.finish else None,
+            overrun=self._finish(quoted_runs.overrun, asset) if quoted_runs.overrun else None,
             targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
             critical=critical,
             has_brief_hold_ups=any(row.money.is_briefly_held_up(asset) for row in self.rows),
-            failures=self._failures(list(filter(None, (own.failure, *order))), asset),
+            failures=self._failures(list(filter(None, (quoted_runs.failure, *order))), asset),
         )
 
     def _failures(self, rows: Sequence[RunRow], asset: str) -> tuple[Outage, ...]:
@@ -250,6 +266,7 @@ class Analysis:
         fault = self._fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
+        # The validators that the outage takes down, by their id or by a group such as their city.
         lost = {seat.id for seat in validators if hit & {seat.id, *group_selectors(seat)}}
         committee = keyless_committee(scenario)
         if self.ranking.outage(row).is_institution:
@@ -283,6 +300,7 @@ class Analysis:
         return any(self._overlaps(row, *time) for time in times)
 
     def _overlaps(self, row: RunRow, from_us: int, until_us: int) -> bool:
+        """Whether a run's outage overlaps the given period."""
         fault = self._fault(row)
         if fault is None or not fault.for_:
             return False
@@ -306,13 +324,13 @@ class Analysis:
     def _remedies(self) -> Iterator[Remedy]:
         asset = self.ranking.assets[0]
         for setting, rows in zip(compare_settings(self.ranking), self._settings, strict=False):
-            own = quoted(self.ranking, rows, asset)
+            quoted_runs = quoted(self.ranking, rows, asset)
             markets = self.scenarios[self.rows[0].point], self.scenarios[rows[0].point]
             is_favoured = favours_redundancy(setting.judgement, *markets)
             yield Remedy(
                 setting=replace(setting, favours_redundancy=is_favoured),
-                hold_up=self._optional(own.hold_up, asset),
-                failure=self._optional(own.failure, asset),
+                hold_up=self._optional(quoted_runs.hold_up, asset),
+                failure=self._optional(quoted_runs.failure, asset),
                 is_beyond_budget=any(map(self.ranking.is_beyond_budget, rows)),
             )
 
@@ -322,6 +340,7 @@ def _setbacks(row: RunRow, asset: str) -> tuple[Setback, ...]:
     story = row.money.story
     if not story:
         return ()
+    # An asset without figures of its own counts towards the home currency.
     home, *separate = row.money.assets
     setbacks = []
     for setback in story.money.setbacks or ():

@@ -1,4 +1,9 @@
-"""Arranges ranked runs by the target and the start of their fault, and labels both."""
+"""Labels the runs of a stress test for tables and sentences, and arranges them by target and start.
+
+A run's ``Point`` is its tuple of ``PATH=VALUE`` settings. These may choose the fault's *target*
+(``faults[0].node=city:lahore``, labelled "Lahore"), its *start*, the day that is tested, or a
+*remedy*, which is any other setting.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
         settings = list(dict.fromkeys(column))
         label_of = dict(zip(settings, _labels_of(ranking, settings), strict=True))
         columns.append([label_of[setting] for setting in column])
-    return {point: tuple(own[place] for own in columns) for place, point in enumerate(points)}
+    return {point: tuple(column[place] for column in columns) for place, point in enumerate(points)}
 
 
 def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
@@ -38,7 +43,7 @@ def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
     path = parse_setting(settings[0]).path
     texts = [parse_setting(setting).value for setting in settings]
     if path == "faults":
-        return [label for (label,) in setting_labels.labels([(own,) for own in settings])]
+        return [label for (label,) in setting_labels.labels([(setting,) for setting in settings])]
     if not is_outage(path):
         return distinct_words(ranking.settings, path, list(map(parse_value, texts)))
     plain = [_outage_label(ranking, path, text) for text in texts]
@@ -68,6 +73,7 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
     paths = [parse_setting(setting).path for setting in ranking.rows[0].point]
 
     def name(path: str) -> str:
+        # If a whole list such as ``faults`` is varied, the scenario's own entries don't apply.
         is_replaced = any(path.startswith(f"{array}[") for array in paths)
         return (Settings() if is_replaced else ranking.settings).name(path)
 
@@ -77,7 +83,8 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
 def start_index(point: Point) -> int | None:
     """The position of the first setting that is a fault's start; None if there is none."""
     return next(
-        (n for n, it in enumerate(point) if START_PATH.fullmatch(parse_setting(it).path)), None
+        (n for n, setting in enumerate(point) if START_PATH.fullmatch(parse_setting(setting).path)),
+        None,
     )
 
 
@@ -107,6 +114,7 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
     """The labels of each combination, in the order of the user's values."""
     first, others = ranking.rows[0].point, other_settings(ranking)
     index = start_index(first)
+    # A single further setting is named by a bare noun, and several by their full names.
     nouns = others if len(others) > 1 else {n: noun(parse_setting(first[n]).path) for n in others}
 
     days = [place for place in others if DAY_PATH.fullmatch(parse_setting(first[place]).path)]

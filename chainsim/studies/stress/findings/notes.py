@@ -1,4 +1,10 @@
-"""The notes that a reader needs to trust a stress test's order, for the terminal and the page."""
+"""The notes that a reader needs to trust a stress test's ranking, in terminal and report.
+
+They report violated checks, figures that are only lower bounds, and harm that the ranking doesn't
+show. They also say how well the *screened* runs (quick estimates without consensus) agreed with the
+full runs that *confirmed* them. Money *escapes* if it settles although an authority's order, such
+as a freeze, would have stopped it without the outage.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +31,7 @@ UNTRIED: Final[dict[Gap, str]] = {
     "bidding": "No outage lasts from an auction's first bid until its bidding ends, so add a start "
     "at {:%Y-%m-%d %H:%M}.",
 }
+"""Advice for each kind of harmful start that the test lacks; formatted with the missing time."""
 
 
 class Note(NamedTuple):
@@ -45,7 +52,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         if broken := [row for row in rows if row.verdict == verdict]:
             runs = plural(len(broken), "run")
             yield Note("bad", f"{verdict}: {harm} is violated in {runs}, as in", broken[0])
-    yield from (Note("warning", it) for it in _gaps(ranking))
+    yield from (Note("warning", gap) for gap in _gaps(ranking))
     yield from _escapes(ranking)
     yield from _overnight(ranking)
     if ranking.is_screened:
@@ -62,10 +69,10 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         )
     if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
         yield Note("good", f"Each row is the worst of {seeds} seeds.")
-    impacts = [it for row in rows for it in row.money.impacts if ranking.is_money]
+    impacts = [impact for row in rows for impact in row.money.impacts if ranking.is_money]
     if any(impact.is_unsettled for impact in impacts):
         yield Note("good", "Where a payment never settled, extra liquidity is a lower bound (>=).")
-    if rates := {code: rate for it in impacts for code, rate in it.per_usd_e4.items()}:
+    if rates := {code: rate for impact in impacts for code, rate in impact.per_usd_e4.items()}:
         yield Note("good", f"In all amounts, {wording.conversion(rates)}.")
     if ranking.assets[1:]:
         yield Note(
@@ -74,7 +81,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
 
 
 def _escapes(ranking: Ranking) -> Iterator[Note]:
-    """An outage that lets money escape an order may hold up nothing, and so rank last."""
+    """Warn of money that escaped an order. Such an outage may hold up nothing, and so rank last."""
     for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
         values = [(row.money.amount(asset, ESCAPED) or 0, row) for row in ranking.rows]
         largest, worst = max(values, key=lambda pair: (pair[0], not pair[1].is_screened))
@@ -87,7 +94,10 @@ def _escapes(ranking: Ranking) -> Iterator[Note]:
 
 
 def _overnight(ranking: Ranking) -> Iterator[Note]:
-    """An outage whose failures credit turns into debts would otherwise look harmless."""
+    """Warn of credit that wasn't repaid on its day.
+
+    An outage would otherwise look harmless if credit turns its failures into debts.
+    """
     for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
         debts = [(row.money.amount(asset, OVERNIGHT) or 0, row) for row in ranking.rows]
         largest, worst = max(debts, key=lambda pair: (pair[0], not pair[1].is_screened))
@@ -101,10 +111,12 @@ def _overnight(ranking: Ranking) -> Iterator[Note]:
 
 
 def _usual_debt(row: RunRow, asset: str) -> int:
+    """The credit that stays overnight even without the outage."""
     return sum(harm.overnight_credit for harm in row.money.baseline_harm if harm.asset == asset)
 
 
 def _gaps(ranking: Ranking) -> Iterator[str]:
+    """Yield a sentence for each reason why the ranking may be incomplete or too low."""
     rows = ranking.rows
     if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
         yield f"The {ranking.metric.label} is unknown in {plural(unknown, 'run')}, ranked last."
@@ -146,6 +158,7 @@ def unchecked_runs(ranking: Ranking) -> str:
 
 
 def _screening(ranking: Ranking) -> Iterator[Note]:
+    """Yield notes on how many runs are estimates, and how far full runs corrected them."""
     rows = ranking.orders[ranking.assets[0]]
     if screened := sum(row.is_screened for row in rows):
         yield Note(
@@ -165,16 +178,17 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
     if not ranking.is_complete and any(order[0].is_screened for order in ranking.orders.values()):
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
     names = {
-        point: " at ".join(filter(None, (it.name, it.start)))
-        for point, it in cases(ranking).items()
+        point: " at ".join(filter(None, (case.name, case.start)))
+        for point, case in cases(ranking).items()
     }
+    # For each confirmed run: its label, and the errors of its estimate (empty if it was exact).
     confirmed = [
         (names[row.point], "; ".join(_errors(row.estimate, row.money)))
         for row in rows
         if row.estimate is not None
     ]
     runs = plural(len(confirmed), "full run")
-    if differing := [it for it in confirmed if it[1]]:
+    if differing := [(label, errors) for label, errors in confirmed if errors]:
         misranked = sum(_is_misranked(ranking, row) for row in rows)
         if misranked:
             checked = plural(len(confirmed), "estimate")
@@ -212,8 +226,10 @@ def _error(name: str, asset: str, estimate: Money, full: Money) -> int:
 
 
 def _errors(estimate: Money, full: Money) -> Iterator[str]:
-    """Yield each difference itself, since the two amounts may be rounded alike."""
-    for asset, money in {asset: own for own in (estimate, full) for asset in own.assets}.items():
+    """Describe each error of an estimate by its size, since both amounts may round alike."""
+    for asset, money in {
+        asset: totals for totals in (estimate, full) for asset in totals.assets
+    }.items():
         for name in MONEY_FIGURES:
             # The two parts of failed and late value stand for their sum.
             if name != BY_MONEY and (error := _error(name, asset, estimate, full)):

@@ -1,4 +1,8 @@
-"""The sentences that stand above the findings: what was tested, and what happens anyway."""
+"""The sentences above a stress test's findings: what was tested, and the harm without outages.
+
+They also sum up the *remedies*, the settings that the test compares with its first one. ``money``
+is the totals of any run, and serves to format amounts.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,8 @@ from chainsim.support.text.quantities import long_duration, plural
 
 
 def tested(findings: Findings) -> str:
-    """Describe the outages; empty unless they form a whole grid."""
+    """Say which targets were taken down, for how long and how often; empty if the test is
+    incomplete, or its outages differ in length."""
     scope = findings.scope
     if not scope.length_us or not findings.is_complete:
         return ""
@@ -40,6 +45,7 @@ def tested(findings: Findings) -> str:
     length = long_duration(scope.length_us)
     outages = plural(scope.outages, "outage")
     search = ""
+    # ``peaks`` counts the outages whose start a search added to the regular ones.
     if scope.peaks:
         search = (
             f"a search tried {plural(scope.starts_tried, 'further start')}, and the worst "
@@ -117,17 +123,18 @@ def best_remedy(settings: Sequence[Setting], money: Money) -> str:
     first, *others = settings
     if first.is_interrupted:
         return "It is unknown whether any of the changes helped."
+    # Rank the settings that helped; the lowest rank is the largest gain.
     ranks = {
-        own.overrides: rank_of_gain(own.judgement)
-        for own in others
-        if own.judgement and own.judgement.verdict == "helps"
+        setting.overrides: rank_of_gain(setting.judgement)
+        for setting in others
+        if setting.judgement and setting.judgement.verdict == "helps"
     }
     if not ranks:
-        choices = " or ".join([others[0].name, *(own.value for own in others[1:])])
+        choices = " or ".join([others[0].name, *(setting.value for setting in others[1:])])
         return f"Setting {choices} did not clearly help."
     top = min(ranks.values())
-    best = next(own for own in others if ranks.get(own.overrides) == top)
+    best = next(setting for setting in others if ranks.get(setting.overrides) == top)
     title, _ = verdict_on(best, first, money)
-    if weaker := [own.value for own in others if ranks.get(own.overrides, top) != top]:
+    if weaker := [setting.value for setting in others if ranks.get(setting.overrides, top) != top]:
         title += f" The gain is smaller with {listed(first_few(weaker))}."
     return title

@@ -1,4 +1,10 @@
-"""The clauses that explain why an outage held money up or made it fail."""
+"""The clauses of a stress test's findings on why an outage delayed money or made it fail.
+
+A ``Setback`` is a group of settlements that were delayed or failed for one reason. Its cause is
+either a *halt* of the whole ledger (the kind "outage"), or *absent* parties, which couldn't send. A
+party is also absent if the *entry node* through which it sends is down. A *move* is a restart at a
+standby site, and a *hold-up* the most value that waits at one moment.
+"""
 
 from __future__ import annotations
 
@@ -43,8 +49,8 @@ def has_many_parties(setback: Setback) -> bool:
 
 
 def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tuple[str, str]:
-    """A clause on who did not receive what, and one on why; the second may be empty."""
-    link = _absence_behind(setback, is_brief=is_brief) or _outage_behind(setback)
+    """Describe a failure in two clauses: who did not receive what, and why (perhaps empty)."""
+    link_to_outage = _absence_behind(setback, is_brief=is_brief) or _outage_behind(setback)
     if is_brief:
         setback = replace(setback, payers=_counted(setback.payers), payees=_counted(setback.payees))
     amount = money.spoken(setback.value, setback.asset)
@@ -66,7 +72,7 @@ def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tup
     why = ledger_reason(money.settlements, setback)
     if setback.ground == "winners-missing":
         why = "bids that would have won did not arrive in time"
-    return what, "; ".join(filter(None, (why, link)))
+    return what, "; ".join(filter(None, (why, link_to_outage)))
 
 
 def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
@@ -99,6 +105,7 @@ def _outage_behind(setback: Setback) -> str:
 
 
 def _lacked_cash(setback: Setback) -> bool:
+    """Whether the payer lacked cash: its payments stayed in the queue, or were refused for that."""
     return setback.ground == "queued" or setback.code in (E_FUNDS, E_FREE_BAL)
 
 
@@ -116,15 +123,15 @@ def stop(outage: Outage) -> str:
 
 
 def of_hold_up(finding: LargestHoldUp) -> str:
-    """Say whether the ledger lost its quorum or its leaders, or who could not send."""
+    """Explain a hold-up: the ledger lost its quorum or its leaders, or parties could not send."""
     outage, quorum = finding.outage, finding.quorum
-    unable = ""
+    who_cannot_send = ""
     if absent := absent_parties(finding.setbacks):
         who = few(absent, "participant")
-        unable = f"{who} can't send instructions{_failed_entry_nodes(finding.setbacks)}"
-    if outage.move_ends_halt and unable:
+        who_cannot_send = f"{who} can't send instructions{_failed_entry_nodes(finding.setbacks)}"
+    if outage.move_ends_halt and who_cannot_send:
         # The halt is shorter than the outage, so it alone would not explain the wait.
-        return f"{stop(outage)}, and {unable}"
+        return f"{stop(outage)}, and {who_cannot_send}"
     if outage.halt_us and quorum.total - quorum.lost < quorum.needed:
         verb = "is" if quorum.lost == 1 else "are"
         where = f"in {outage.target}" if outage.is_city else "down"
@@ -135,12 +142,12 @@ def of_hold_up(finding: LargestHoldUp) -> str:
         return f"{stop(outage)}: every server that may lead it is {where}"
     if outage.is_pair:
         # A setback names one sufficient cause, which would put the blame on one of the two.
-        unable = "neither of them can send instructions"
-    if outage.halt_us >= HALT_US or not unable:
+        who_cannot_send = "neither of them can send instructions"
+    if outage.halt_us >= HALT_US or not who_cannot_send:
         return stop(outage)
     # A move may explain why the money waits for less time than the outage lasts.
     move = "; a standby site takes over during the outage" if outage.has_moves else ""
-    return f"the ledger works, but {unable}{move}"
+    return f"the ledger works, but {who_cannot_send}{move}"
 
 
 def absent_parties(setbacks: Sequence[Setback]) -> list[str]:
@@ -171,7 +178,7 @@ def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
 
 
 def main_business(setbacks: Sequence[Setback]) -> str:
-    """Name a business in securities that makes up most of the affected value."""
+    """Name any business in one security that makes up over half of the affected value."""
     values = Counter[tuple[Kind, str]]()
     for setback in setbacks:
         for business in setback.business:

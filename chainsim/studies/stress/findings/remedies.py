@@ -1,9 +1,11 @@
 """Compares the settings of a stress test by their total harm, averaged over the same outages.
 
+A *setting* or *remedy* is one choice of the varied values, such as a later close or a standby site.
 The first setting is the reference, and ``results.money.remedy`` judges each other one against it.
-Total harm includes what a setting loses without any outage. The harm that an outage adds would
-favour a market in which so much fails anyway that little is left to lose. So that is
-judged separately, as is the day without an outage, only to say where a difference comes from.
+
+Total harm includes what a setting loses without any outage. Judging only the harm that an outage
+adds would favour a market in which so much fails anyway that little is left to lose. So the added
+harm and the day without an outage are judged separately, only to say where a difference comes from.
 """
 
 from __future__ import annotations
@@ -48,9 +50,9 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
 
     overrides: Point
     name: str
-    """``the calendar extension to 3 h``."""
+    """The setting in words, such as ``the calendar extension to 3 h``."""
     value: str
-    """``3 h``."""
+    """The setting's value alone, such as ``3 h``."""
     change: str
     """The difference from the first setting: ``moving Alder's server from North to West``."""
     outages: int
@@ -103,12 +105,13 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     outages = list(_same_outages(list(runs.values()))) if ranking.is_complete else []
     labels = cases(ranking)
     settings: list[Setting] = []
-    for place, (overrides, own) in enumerate(runs.items()):
-        rows = list(own.values())
+    for place, (overrides, setting_runs) in enumerate(runs.items()):
+        rows = list(setting_runs.values())
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[place].total for _, harms in outages])
         added = _added(mean, remedy.average([harms[place].baseline for _, harms in outages]))
         change = _change(ranking, ranking.rows[0], rows[0])
+        # If this setting introduces credit, say that the first had none.
         if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
             change = _change(ranking, ranking.rows[0], rows[0], " (no credit)")
         setting = Setting(
@@ -175,8 +178,10 @@ def _stated(setting: str) -> object:
 def _largest_rise(
     outages: Sequence[_Compared], place: int, labels: Mapping[Point, Case]
 ) -> Rise | None:
+    """The outage that the setting at index ``place`` worsens most; None if it worsens none."""
     rises = []
     for point, harms in outages:
+        # ``harms[0]`` is the first setting's harm, and ``total[0]`` that in the home currency.
         if harms[0].total and harms[place].total:
             before, after = harms[0].total[0], harms[place].total[0]
             value = after.value_unsettled - before.value_unsettled
@@ -186,7 +191,8 @@ def _largest_rise(
 
 
 def baselines(ranking: Ranking, rows: Sequence[RunRow]) -> list[RunRow]:
-    """For each day and seed, the run that knows the day without an outage best."""
+    """Pick a run of each day and seed from which to read the day without an outage; a full run
+    rather than an estimate."""
     return [min(sample, key=lambda row: row.is_screened) for sample in by_sample(ranking, rows)]
 
 
@@ -234,6 +240,7 @@ def _added(total: Harm, baseline: Harm) -> Harm:
 
 
 def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
+    """Subtract the harm that occurs ``anyway``, without an outage, from ``harm``."""
     if anyway is None:
         return harm
     delay_us = harm.mean_delay_us and max(0, harm.mean_delay_us - (anyway.mean_delay_us or 0))

@@ -1,4 +1,10 @@
-"""The findings of the first sheet and the terminal, in at most three sentences each."""
+"""The headline findings of a stress test, in at most three sentences each.
+
+They appear in the terminal and on the first sheet of the printable report. They name the largest
+*hold-up* (the most value that waits at one moment because of an outage), the longest *halt* (a stop
+of all settlement), the largest failure, and the latest finish after the market's close. A *target*
+is what an outage takes down, such as a city, a bank or a pair of banks.
+"""
 
 from __future__ import annotations
 
@@ -62,6 +68,7 @@ def statements(wording: Wording) -> Iterator[Statement]:
 
 
 def _named(outage: Outage, remark: str = "") -> str:
+    """Name an outage by its target and start, and append ``remark``."""
     words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
     if outage.is_software:  # this target has no name, and its phrase begins a sentence
         words = words[0].upper() + words[1:]
@@ -79,6 +86,7 @@ def _ties(equals: Sequence[str], of_many: str, of_one: str) -> str:
 
 
 def _nothing(wording: Wording, heading: str, predicate: str) -> Statement:
+    """The statement for a kind of harm that no outage causes."""
     return Statement(heading, "none", summary=f"{wording.no_outage} {predicate}")
 
 
@@ -118,6 +126,7 @@ def _details_of_hold_up(wording: Wording, finding: LargestHoldUp) -> Iterator[st
 
 
 def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
+    """Say how long the held-up value waits, and whether it settles in the end."""
     if held.never_settled == held.value_held_up:
         return "none of this value settles"
     wait = f"waits {waits(held)}"
@@ -133,7 +142,7 @@ def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
 
 
 def _single_institution(wording: Wording) -> Iterator[Statement]:
-    """Pairs would otherwise push every single institution off the terminal's screen."""
+    """If a pair holds up most, also yield the worst single institution, which pairs would hide."""
     finding = wording.section.hold_up
     if finding and finding.outage.is_pair and (single := finding.institution) and single.hold_up:
         amount = wording.amount(single.hold_up.value_held_up)
@@ -151,17 +160,17 @@ def _halts(wording: Wording) -> str:
 
 
 def _has_other_halts(wording: Wording) -> bool:
-    """Whether the largest hold-up leaves untold the longest halt, or a target that has one."""
+    """Whether the longest halt, or a target with a halt, is missing from the hold-up's text."""
     finding = wording.section.hold_up
-    told = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
+    named_target = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
     longest_minutes = whole_minutes(wording.findings.longest_halt_us)
-    if finding and told and longest_minutes > whole_minutes(finding.outage.halt_us):
+    if finding and named_target and longest_minutes > whole_minutes(finding.outage.halt_us):
         return True
-    return any(name != told for name in wording.findings.halted_by)
+    return any(name != named_target for name in wording.findings.halted_by)
 
 
 def _other_halts(wording: Wording) -> Iterator[Statement]:
-    """A halt is never left to the later sheets, however little it holds up."""
+    """Yield a statement on the halts that the largest hold-up doesn't cover, however harmless."""
     if not _has_other_halts(wording):
         return
     findings = wording.findings
@@ -204,6 +213,8 @@ def _failure(wording: Wording) -> Statement:
         summary = f"of this amount, {summary}"
 
     details: list[str] = []
+    # A setback is a group of settlements that failed for one reason; the largest comes first. The
+    # details describe those with at least a tenth of its value.
     main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
     if setbacks[1:] or (main and reasons.has_many_parties(main[0])):
         for setback in main:
@@ -224,7 +235,7 @@ def _failure(wording: Wording) -> Statement:
 
 
 def _lateness(wording: Wording) -> Iterator[Statement]:
-    """Yield the latest finish, after the most value that is late if that is more."""
+    """Yield the latest finish. If another outage makes more value late, yield that one first."""
     heading, scope = "Latest finish", wording.findings.scope
     close = "the close" if scope.hours else "midnight"
     finding = wording.section.finish
@@ -246,7 +257,7 @@ def _lateness(wording: Wording) -> Iterator[Statement]:
     advice = ""
     if finding.outlasts_close:
         summary += ", because the outage ends too late"
-        if not scope.starts_tried:  # a search tries the last instruction
+        if not scope.starts_tried:  # a search would have tried the last possible start
             advice = "a later start could finish later still"
     length = hours(finding.late_us // MINUTE_US)
     yield Statement(heading, f"{length} late", _named(finding.outage), summary, advice)

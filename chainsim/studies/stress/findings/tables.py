@@ -1,4 +1,9 @@
-"""The tables of a stress test, which the terminal and the page share."""
+"""The tables of a stress test, which the terminal and the HTML page share.
+
+Each run takes one *target*, such as a city or a bank, down from some *start*. The tables show the
+worst runs, the worst start of each target, and the worst case under each of the other settings. A
+*figure* is a named measurement, such as ``value_failed``. A *screened* run is a quick estimate.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +28,12 @@ SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
 NAMES_WIDTH: Final = 160
 MORE: Final = " and {} more"
+"""A list of names is cut at ``NAMES_WIDTH`` characters, and then ends with this text."""
 OPTIONAL: Final = (OVERNIGHT, HELD_UP, DELAY, *URGENT_FIGURES, "time_down", "extra_liquidity")
 """The figures that a narrow table may leave out, the most important first."""
 STILL_OPEN: Final = "still_open"
-"""The column that explains why failed and late value is only a lower bound. It is no figure."""
+"""The name of an extra column with the value that still waits at the end of a run. It explains why
+failed and late value is only a lower bound."""
 
 Column = tuple[str, ...]
 """A heading and its cells."""
@@ -63,9 +70,9 @@ class StressTables:
     def worst(self) -> Grid:
         """The worst runs. Among several assets, only those that do harm in this one."""
         ranking = self._ranking
-        rows = [it for it in self._rows if not ranking.assets[1:] or self._value(it)][:SHOWN]
+        rows = [row for row in self._rows if not ranking.assets[1:] or self._value(row)][:SHOWN]
         figures = self._figures(rows, self._names())
-        minor = [it for it in OPTIONAL if it != ranking.figure]
+        minor = [name for name in OPTIONAL if name != ranking.figure]
         optional = [column for column in reversed(self._figures(rows, minor)) if column in figures]
         figures += self._methods(rows)
         return Grid(self._title(), rows, self._settings(rows), figures, optional=optional)
@@ -94,22 +101,28 @@ class StressTables:
         """The worst start for each target, if the runs differ in both and any does harm."""
         axes = Axes(self._ranking, self._asset)
         harmful = [
-            it for it, runs in axes.targets.items() if any(map(self._may_harm, runs.values()))
+            target
+            for target, runs in axes.targets.items()
+            if any(map(self._may_harm, runs.values()))
         ]
         if len(axes.starts) < 2 or len(axes.targets) < 2 or not harmful:
             return None
-        groups = [axes.targets[it] for it in harmful[:SHOWN]]
+        groups = [axes.targets[target] for target in harmful[:SHOWN]]
         others = {
             "Further targets with harm": harmful[SHOWN:],
             f"{self._ranking.metric.label.capitalize()} is zero for": [
-                it for it in axes.targets if it not in harmful
+                target for target in axes.targets if target not in harmful
             ],
         }
         return self._worst_of_each(
             "The worst start for each target",
-            [list(it.values()) for it in groups],
-            [("target", *harmful[:SHOWN]), ("start", *(next(iter(it)) for it in groups))],
-            [f"{head}: {fit_names(it, NAMES_WIDTH, MORE)}" for head, it in others.items() if it],
+            [list(runs.values()) for runs in groups],
+            [("target", *harmful[:SHOWN]), ("start", *(next(iter(runs)) for runs in groups))],
+            [
+                f"{head}: {fit_names(names, NAMES_WIDTH, MORE)}"
+                for head, names in others.items()
+                if names
+            ],
         )
 
     def alternatives(self) -> Grid | None:
@@ -172,6 +185,7 @@ class StressTables:
     def _worst_of_each(
         self, title: str, groups: Sequence[list[RunRow]], names: list[Column], notes: list[str]
     ) -> Grid:
+        """A table with the first, and so worst, run of each group."""
         ranking, rows = self._ranking, [runs[0] for runs in groups]
         shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
         figures = self._figures(rows, [*shown, *[STILL_OPEN] * ranking.is_money])
@@ -181,7 +195,8 @@ class StressTables:
         return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
 
     def _harmful(self, runs: Sequence[RunRow]) -> str:
-        count = sum(bool(self._value(it)) for it in runs)
+        """A cell such as "3 of 8", with ">=" if further runs may be harmful."""
+        count = sum(bool(self._value(row)) for row in runs)
         return f"{'>=' * (count < sum(map(self._may_harm, runs)))}{count} of {len(runs)}"
 
     def _title(self) -> str:
@@ -202,7 +217,7 @@ class StressTables:
         heads = list(map(noun, paths))
         if len(set(heads)) < len(heads):
             heads = list(map(self._ranking.settings.name, paths))
-        return list(zip(heads, *(self._labels[it.point] for it in rows), strict=True))
+        return list(zip(heads, *(self._labels[row.point] for row in rows), strict=True))
 
     def _figures(self, rows: Sequence[RunRow], names: Sequence[str]) -> list[Column]:
         columns: list[Column] = []
@@ -226,7 +241,7 @@ class StressTables:
         if figure.metric.unit != "money":
             return figure.shown(">=")
         number = self._number(figure.value)
-        if figure.at_least:
+        if figure.at_least:  # a tiny amount is formatted with "<", which can't follow ">="
             return f">={number}" if number[0].isdecimal() else ">0"
         return number
 
@@ -234,8 +249,9 @@ class StressTables:
         return self._scale.number(minor) if minor else "0"
 
     def _methods(self, rows: Sequence[RunRow]) -> Iterator[Column]:
+        """Yield a column that says whether each run was screened or full, if any was screened."""
         if self._ranking.is_screened:
-            yield ("run", *("screened" if it.is_screened else "full" for it in rows))
+            yield ("run", *("screened" if row.is_screened else "full" for row in rows))
 
     def _value(self, row: RunRow) -> int | None:
         return self._ranking.value(row, self._asset)
@@ -244,4 +260,5 @@ class StressTables:
         return self._value(row) is not None and not self._ranking.is_lower_bound(row, self._asset)
 
     def _may_harm(self, row: RunRow) -> bool:
+        """Whether a run does harm, or may do so because its figure is unknown or a lower bound."""
         return not self._ranking.is_money or bool(self._value(row)) or not self._is_exact(row)

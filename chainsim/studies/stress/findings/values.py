@@ -1,4 +1,10 @@
-"""The findings of a stress test, from which the terminal, the page and JSON are rendered.
+"""The findings of a stress test, from which the terminal, the HTML page and JSON are rendered.
+
+The test takes each *target*, such as a city or a bank, down at many *starts*: common ones at
+regular times, and those that a *search* adds within its budget. An outage is *confirmed* if it ran
+in full, and not just as an estimate. A *hold-up* is the most value that waits at one moment because
+of an outage, and a *halt* a stop of the whole ledger. A *setting* is one choice of the other varied
+values, and a *sample* one day and seed.
 
 Amounts are in minor units of their section's asset, and lengths of time in microseconds.
 """

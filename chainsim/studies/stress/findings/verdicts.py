@@ -1,4 +1,9 @@
-"""Puts the comparison of settings into words."""
+"""Puts a stress test's comparison of settings into words, such as whether a later close helped.
+
+Each ``Setting`` has a ``Judgement`` against the first one: a verdict such as "helps" or
+"trade-off", and a ``Shift`` for each figure that improved or worsened. Besides the overall
+judgement, there is one for a day without an outage, and one for the harm that outages add.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +30,7 @@ EFFECTS: Final[dict[remedy.Figure, str]] = {
 """The phrase for each changed figure. The first that applies sums up a change. Delay comes before
 late value, which jumps by a whole payment when an outage ends a moment later."""
 _EFFECTIVE: Final = ("helps", "worse", "trade-off")
+"""The verdicts which say that a setting changed something."""
 
 
 def verdict_on(
@@ -52,6 +58,7 @@ def verdict_on(
         verdict += " on a normal day, but not against outages"
     # "Helped" alone would let a reader believe that all harm is gone.
     verdict += _gain_and_rest(judgement, setting.mean)
+    # Choose the reasons. If a normal day changes too, separate that from the effect on outages.
     if has_effect and is_brief:
         reasons = [remedy_wording.ALL_REPAID] if judgement.repays_credit else []
     elif changes_normal_day and not is_brief:
@@ -72,6 +79,7 @@ def verdict_on(
             "what never settles counts as waiting until the run ends, so the percentage depends "
             "on the scenario's duration"
         )
+    # Add the warnings, which even brief reasons have.
     reasons += _halts(first, setting)
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
@@ -79,7 +87,8 @@ def verdict_on(
         amount = money.spoken(rise.value, rise.asset)
         reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
     reasons += [*_other_business(first, setting, money), results]
-    if setting.favours_redundancy:  # last, or else a figure would read as one for the software
+    # This comes last, or else the next figure would read as one about a failure of the software.
+    if setting.favours_redundancy:
         reasons.append("standby sites and more validators don't help if the software fails")
     return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
 
@@ -93,6 +102,7 @@ def _scope(first: Setting, setting: Setting) -> str:
 
 def _shifts(judgement: Judgement, money: Money) -> str:
     """The figures that a judgement found changed, in one clause."""
+    # The verdict is a placeholder: its clause is dropped below.
     bare = Judgement(
         verdict="helps",
         improved=judgement.improved,
@@ -111,7 +121,7 @@ def _effect_in_outages(judgement: Judgement, money: Money) -> str:
 
 
 def _lost_safety(before: Setting, after: Setting) -> str:
-    """No outage tests dishonesty, so a setting that gives up this protection would look free."""
+    """Warn if a setting tolerates fewer Byzantine validators, a cost that no outage would show."""
     old, new = before.dishonest_validators, after.dishonest_validators
     if old is None or new is None or new >= old:
         return ""
@@ -122,6 +132,7 @@ def _lost_safety(before: Setting, after: Setting) -> str:
 
 
 def _importance(shift: Shift) -> tuple[bool, int]:
+    """A key that sorts shifts by the order of ``EFFECTS``; those of urgent payments alone last."""
     return shift.is_urgent, list(EFFECTS).index(shift.figure)
 
 
@@ -142,6 +153,7 @@ def rank_of_gain(judgement: Judgement) -> tuple[bool, int, int, int]:
 
 
 def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
+    """Describe the most important shift, as in "40 % less money fails on average"."""
     shift = min(shifts, key=_importance)
     if shift.after > shift.before:
         size = "longer" if shift.figure == "mean_delay" else "more"
@@ -176,6 +188,7 @@ def _gain_and_rest(judgement: Judgement, harm: Harm) -> str:
 
 
 def _halts(before: Setting, after: Setting) -> Iterator[str]:
+    """Yield clauses on the targets whose outage no longer, now or still stops the ledger."""
     changes = {
         "no longer": [name for name in before.halted_by if name not in after.halted_by],
         "now": [name for name in after.halted_by if name not in before.halted_by],
@@ -194,7 +207,7 @@ def _halts(before: Setting, after: Setting) -> Iterator[str]:
 
 
 def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[str]:
-    """A setting may seem to help only because less is to be settled."""
+    """Warn if the settings differ in the value that is due, which could pass for an improvement."""
     due = {harm.asset: harm.value_due for harm in before.without_outage}
     for harm in after.without_outage:
         old = due.get(harm.asset, 0)

@@ -1,4 +1,9 @@
-"""Puts the ``Findings`` into the sentences that the terminal and the page share."""
+"""Puts a stress test's ``Findings`` into the sentences that the terminal and the HTML page share.
+
+A *section* has the findings on one asset. A *target* is what an outage takes down, and a *sample*
+one day and seed. A *hold-up* is the most value that waits at one moment because of an outage. A
+start is *beyond the budget* if the search for the worst starts had no time left to try it.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ from chainsim.support.text.quantities import long_duration, percent
 from scenarios.tables.metrics import METRICS
 
 ESTIMATE: Final = "~"
+"""The prefix of an amount that no full run has confirmed."""
 
 
 class Wording:
@@ -61,7 +67,8 @@ class Wording:
         return sentences([f"{figure}: {self.figure(worst)}"])
 
     def shortest_wait(self) -> str:
-        """The limit that a sentence needs if it denies any hold-up; empty if there is none."""
+        """A qualifier such as " for as long as a minute", for a sentence that denies any hold-up;
+        empty if there were no shorter waits to ignore."""
         if self.section.has_brief_hold_ups:
             return " for as long as a minute"
         after_us = self.findings.scope.held_up_after_us
@@ -78,6 +85,7 @@ class Wording:
         return f"an outage of {outage.target}{length}"
 
     def _harms(self) -> Iterator[str]:
+        """Yield a clause on the largest hold-up, and one on the largest failure."""
         largest = self.section.hold_up.outage if self.section.hold_up else None
         if largest and (held := largest.hold_up):
             words = f"{self._outage_of(largest)} holds up {self._share(held)}"
@@ -91,6 +99,10 @@ class Wording:
             yield f"{subject} makes {self.largest_failure(failure.outage)} fail to settle"
 
     def _share(self, held: HoldUp) -> str:
+        """The held-up amount, with its share of the day's value if that is from 1 to 100 %.
+
+        The share is left out if the amount includes value from an earlier day.
+        """
         amount = self.amount(held.value_held_up)
         if (
             held.carried_over
@@ -143,10 +155,10 @@ class Wording:
                 line.append(number(outage.value, outage))
             elif has_own_figure:
                 line.append(self.figure(outage))
-            if own := outage.hold_up:
+            if hold_up := outage.hold_up:
                 wait = mean_wait(outage)
                 line += [
-                    number(own.value_held_up, outage),
+                    number(hold_up.value_held_up, outage),
                     wait,
                     number(outage.value_failed, outage),
                 ]
@@ -176,7 +188,8 @@ class Wording:
         if not any(samples) or not self.findings.is_complete:
             return ""
         parts = [
-            f"{target or 'none'} ({'; '.join(first_few(own))})" for target, own in samples.items()
+            f"{target or 'none'} ({'; '.join(first_few(names))})"
+            for target, names in samples.items()
         ]
         if len(parts) == 1:
             return f"The most critical target is the same in all samples: {parts[0]}."
@@ -192,7 +205,7 @@ def wordings(analysis: Analysis) -> list[Wording]:
 
 
 def marked(amount: str, outage: Outage) -> str:
-    """A table's cell with an amount, which has a sign unless a full run has confirmed it."""
+    """Prefix an amount with ``ESTIMATE``, unless a full run has confirmed it."""
     is_plain = outage.is_confirmed or amount.startswith("<")  # a bound needs no second sign
     return amount if is_plain else ESTIMATE + amount
 

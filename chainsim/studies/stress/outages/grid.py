@@ -1,4 +1,10 @@
-"""Chooses the outages of ``chainsim stress``: every target at every start, under each setting."""
+"""Chooses the outages of ``chainsim stress``: every target at every start, under each setting.
+
+A *target* is what goes down, such as a city or a bank. The settings of ``--vary`` either choose the
+*day* whose business is tested, or are *remedies*, which the test compares. A *case* is one remedy
+on one day, and its *market* is its scenario without faults. A ``Point`` is a tuple of
+``PATH=VALUE`` overrides. A later search adds further starts through ``OutageGrid.moved``.
+"""
 
 from __future__ import annotations
 
@@ -90,9 +96,12 @@ class OutageGrid:
         days: dict[Point, list[Scenario]] = {}
         for case, market in markets.items():
             days.setdefault(case.day, []).append(market)
-        starts = {day: self._shared_starts_us(own, step_us) for day, own in days.items()}
+        starts = {
+            day: self._shared_starts_us(day_markets, step_us) for day, day_markets in days.items()
+        }
         last_of_grid_us = max(map(max, starts.values()))
         last_us = {case: self._last_business_us(market) for case, market in markets.items()}
+        # Lengthen the runs to fit every start that the search may need, or else the grid's.
         self._markets: Final = (
             self._lengthened(load, markets, max(last_of_grid_us, *last_us.values()))
             or self._lengthened(load, markets, last_of_grid_us)
@@ -133,6 +142,7 @@ class OutageGrid:
         return outages
 
     def _starts_us(self, market: Scenario, step_us: int) -> list[int]:
+        """One market's regular starts, plus any that are needed to hit its auctions and closes."""
         try:
             regular = starts_us(EVERY + show_duration(step_us), market)
         except UnitError:
@@ -146,6 +156,7 @@ class OutageGrid:
         """The starts of one day. Remedies share them, to be compared over the same outages."""
         length_us = self.length_us
         starts_us = [at_us for market in markets for at_us in self._starts_us(market, step_us)]
+        # No outage may end exactly at a remedy's close, and some must end between two closes.
         if len(markets) > 1:
             for market in markets:
                 starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
@@ -202,6 +213,8 @@ class OutageGrid:
         return fitting
 
     def _selectors(self, market: Scenario, words: Sequence[str]) -> list[str]:
+        """The targets that the user's ``words`` name; by default, each city and each party, with
+        the entry nodes and any sole leaders."""
         if not words:
             kinds = ["city", "party"]
             if not stated_cities(market):
@@ -215,7 +228,7 @@ class OutageGrid:
             self.has_pairs = True
             # Only their own outages show which institutions are the most critical. They are chosen
             # among the parties, unless the user lists other targets too.
-            if sum(PlannedOutage(target=(it,)).is_institution for it in selectors) < 2:
+            if sum(PlannedOutage(target=(selector,)).is_institution for selector in selectors) < 2:
                 selectors = selectors_of(market, [*words, "party"])
         self.gaps.extend(untested_halves(market, words, selectors))
         return selectors

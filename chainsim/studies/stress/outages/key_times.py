@@ -1,4 +1,8 @@
-"""The times at which an outage does special harm, and the starts that a grid needs to hit them."""
+"""The times at which an outage does special harm: during auctions, and at the market's close.
+
+A stress test starts its outages at regular intervals, which may miss these times. The functions
+here add the starts that hit them, and move those that would give a misleading result.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ class KeyTime(NamedTuple):
     until_us: int
 
     def covering_starts(self, length_us: int) -> range:
-        """The starts of the outages that cover it; none if they are too short."""
+        """The starts at which an outage of this length covers the period; possibly none."""
         return range(self.until_us - length_us + 1, self.from_us + 1)
 
 
@@ -30,7 +34,10 @@ def _moment(at_us: int) -> KeyTime:
 
 
 def bidding_of(auction: Auction) -> KeyTime:
-    """A bid is lost only if its bidder is down from the time of the bid until bidding ends."""
+    """The period from an auction's first bid to its close.
+
+    A bid is lost only if its bidder is down from the time of the bid until bidding ends.
+    """
     return KeyTime(auction.first_bid, auction.closes)
 
 
@@ -59,8 +66,10 @@ def _cut_offs_us(scenario: Scenario) -> list[int]:
 
 
 def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
-    """The start, or a minute earlier if the outage would end exactly at the close or at midnight.
-    Its whole backlog would be late by a second, which any trifle could cure."""
+    """Move a start a minute earlier if the outage would end exactly at the close or at midnight.
+
+    Its whole backlog would then be late by a second, which any tiny change of settings could cure.
+    """
     end_us = start_us + length_us
     end = clock_of(scenario).moment(end_us)
     if end_us in _cut_offs_us(scenario) or (end and end.time() == datetime.time.min):

@@ -1,4 +1,9 @@
-"""One outage of a stress test as a value, and the overrides of a scenario that stand for it."""
+"""One outage of a stress test as a value, and its conversion to and from a scenario's overrides.
+
+A ``Point`` is a tuple of ``PATH=VALUE`` overrides, such as ``faults[0].node=city:nairobi``. They
+choose the outage's *target* and *start*, the *day* whose business is tested, or a *remedy*, which
+is any other setting. A *selector* names a node, or all nodes of a city or an owner.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
     day: Point = ()
     remedy: Point = ()
     is_added: bool = False
-    """Whether the search found this start. The starts of the grid are common to all targets."""
+    """Whether a search for the worst start added this outage to the regular ones."""
 
     @property
     def is_city(self) -> bool:
@@ -42,6 +47,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_software(self) -> bool:
+        """Whether all validators go down together, as after a bug in their common software."""
         return self.target == (ALL_VALIDATORS,)
 
     @property
@@ -63,7 +69,7 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def settings(self) -> Point:
-        """The overrides that make the market."""
+        """The overrides that define the market, without the outage's target and start."""
         return self.remedy + self.day
 
     def point(self) -> Point:

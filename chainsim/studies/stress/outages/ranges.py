@@ -1,10 +1,10 @@
-"""The ranges of a stress test: all targets of one kind for a fault, and its starts in steps.
+"""Expands the ranges in ``--vary`` that stand for many targets or starts of a fault.
 
     faults[0].node=every:party,every:city
     faults[0].at=2021-03-04T09:00..2021-03-04T17:00/30m
 
-- ``every:party``: For ``node`` or ``nodes``, the client of each party. Crowds are left out, and so
-  are idle parties if there are over 100.
+- ``every:party``: For ``node`` or ``nodes``, the client of each party. Crowds (generated groups of
+  investors) are left out, and so are idle parties if there are over 100.
 - ``every:validator``, ``every:city``, ``every:owner``: For ``node`` or ``nodes``, each validator's
   id, each ``city:NAME``, or each ``owner:NAME``.
 - ``every:STEP``: For ``at``, the market's opening on each day, and every ``STEP`` after it until
@@ -46,13 +46,15 @@ _PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
 def _parties(scenario: Scenario) -> list[str]:
     """The clients of the parties. The members of a crowd have no ids that a fault could name."""
     active = set(active_parties(scenario, plan_of(scenario)))
-    late = newcomers(scenario)
-    clients = client_parties(scenario) | {party: party for party in late.parties}
-    return [client_id(node, late.nodes) for node, party in clients.items() if party in active]
+    joining_later = newcomers(scenario)
+    clients = client_parties(scenario) | {party: party for party in joining_later.parties}
+    return [
+        client_id(node, joining_later.nodes) for node, party in clients.items() if party in active
+    ]
 
 
 def _validators(scenario: Scenario) -> list[str]:
-    """The first validators, and those that ``admit`` adds."""
+    """The initial validators, and those that the scenario admits during the run."""
     admitted = (verb.admit for verb in governance_verbs(scenario) if verb.admit)
     return list(dict.fromkeys((*(seat.id for seat in scenario.validators), *admitted)))
 
@@ -68,7 +70,7 @@ TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
     "party": _parties,
     "validator": _validators,
     "city": _cities,
-    "owner": lambda scenario: [OWNER + it for it in owners(scenario)],
+    "owner": lambda scenario: [OWNER + owner for owner in owners(scenario)],
 }
 """For each word after ``every:``, the selectors that it stands for."""
 
@@ -82,28 +84,30 @@ def is_range(path: str, value: str) -> bool:
 
 def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
     """The distinct values of a setting, with each range spelled out. Raises ``Refused``."""
-    found: list[str] = []
+    single_values: list[str] = []
     for value in values:
         try:
-            found += _spelled_out(path, value, scenario) if is_range(path, value) else [value]
+            single_values += (
+                _spelled_out(path, value, scenario) if is_range(path, value) else [value]
+            )
         except UnitError as error:
             raise Refused(f"--vary {path}={value}: {error}") from None
-    return list(dict.fromkeys(found))
+    return list(dict.fromkeys(single_values))
 
 
 def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
     if START_PATH.fullmatch(path):
         clock = clock_of(scenario)
         moments = ((at_us, clock.moment(at_us)) for at_us in starts_us(value, scenario))
-        return [it.isoformat() if it else show_duration(at_us) for at_us, it in moments]
+        return [moment.isoformat() if moment else show_duration(at_us) for at_us, moment in moments]
     if not TARGET_PATH.fullmatch(path):
         raise UnitError("only a fault's node, nodes or at can have such a range")
     if (kind := value.removeprefix(EVERY)) not in TARGETS:
-        listed = ", ".join(EVERY + it for it in TARGETS)
+        listed = ", ".join(EVERY + word for word in TARGETS)
         raise UnitError(f"expected one of {listed}{typing_hint(kind, TARGETS)}")
     selectors = TARGETS[kind](scenario)
     if path.endswith(".nodes"):
-        return [inline([it]) for it in selectors]
+        return [inline([selector]) for selector in selectors]
     return list(map(as_value, selectors))
 
 
@@ -121,11 +125,13 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
     if period is None:
         first_us, last_us = 0, _last_useful_us(scenario)
     else:
-        first_us, last_us = (parse_time(it.strip(), scenario) for it in period.group(1, 2))
+        first_us, last_us = (parse_time(text.strip(), scenario) for text in period.group(1, 2))
         if last_us < first_us:
             raise UnitError("expected the earlier time first")
         if last_us > scenario.duration:
             raise UnitError("the period ends after the run; end it earlier, or raise duration")
+    # A stated period keeps its rhythm across closed hours, whereas ``every:`` restarts at each
+    # opening.
     ranges = [
         range(from_us + (first_us - from_us) % step_us if period else from_us, until_us, step_us)
         for from_us, until_us in open_periods(scenario, first_us, last_us + 1)
@@ -133,7 +139,7 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
     require_small_grid([sum(map(len, ranges))])
     if not any(ranges):
         raise UnitError("none of these times is within the opening hours of a business day")
-    return [at_us for each in ranges for at_us in each]
+    return [at_us for period_starts in ranges for at_us in period_starts]
 
 
 def _last_useful_us(scenario: Scenario) -> int:
