@@ -1,4 +1,9 @@
-"""The result of verifying a stored chain, and its wording."""
+"""The result of verifying a stored chain, and the text that ``chainsim verify`` prints for it.
+
+A chain is *intact* if every check that was made has passed, and *complete* if its stored data also
+allowed every check. Its *tip* is its last block. A *checkpoint* is a quorum's signatures of the
+results up to some block. ``walk.py`` makes the checks.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +20,7 @@ from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 
 _WIDTH: Final = 80
+"""The number of columns at which the printed text wraps."""
 
 
 class Unchecked(StrEnum):
@@ -43,6 +49,7 @@ _UNCHECKED: Final = {
     Unchecked.VOTE_TYPE: "that the stored type of vote decides a block in this protocol",
     Unchecked.EVIDENCE: "the execution from the first EVIDENCE on, which needs the protocol's code",
 }
+"""For each check, its description in the printed list "Not checked"."""
 _IN_DOUBT: Final = {
     Unchecked.REQUESTS: "transactions",
     Unchecked.EXECUTION: "results",
@@ -53,7 +60,7 @@ _IN_DOUBT: Final = {
     Unchecked.VOTE_TYPE: "blocks",
     Unchecked.EVIDENCE: "results",
 }
-"""For each check, the parts of a chain that could be false if it is left out."""
+"""For each check, the parts of a chain that could be false if the check is left out."""
 
 
 class Checked(msgspec.Struct):
@@ -63,7 +70,7 @@ class Checked(msgspec.Struct):
     executed_blocks: int = 0
     votes: int = 0
     validator_sets: int = 0
-    """The sets under whose keys votes were verified."""
+    """The number of validator sets under whose keys votes were verified."""
     requests: int = 0
     """The requests whose signatures were verified."""
     checkpoints: int = 0
@@ -146,6 +153,7 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _failed(result: Verification, problem: Problem) -> Iterator[str]:
+    """Yields the paragraphs of the report on a chain that failed."""
     yield paragraph(f"✗ The chain fails verification: {problem.message}.")
     if result.height and problem.height == result.height + 1:
         yield f"The last block that passed is block {result.height:,} ({result.tip[:8]})."
@@ -153,6 +161,7 @@ def _failed(result: Verification, problem: Problem) -> Iterator[str]:
 
 
 def _passed(result: Verification) -> Iterator[str]:
+    """Yields the paragraphs of the report on an intact chain; the headline comes first."""
     chain, extent = f"Chain {result.chain[:8]}", f"up to block {result.height:,}"
     if not result.height:
         yield f"{chain} has no blocks, so only its genesis and balances were checked."
@@ -175,6 +184,7 @@ def _passed(result: Verification) -> Iterator[str]:
 
 
 def _facts(result: Verification) -> Iterator[tuple[str, str]]:
+    """Yields (label, text) for each thing that was verified."""
     checked = result.checked
     yield "tip", result.tip
     links = f"{plural(checked.blocks, 'block')} linked by hash"
@@ -202,6 +212,7 @@ def _remarks(result: Verification) -> Iterator[str]:
 
 
 def _limits(result: Verification) -> Iterator[str]:
+    """Yields a sentence for each thing that the verification can't prove."""
     if result.height and not result.signed and Unchecked.CERTIFICATES not in result.unchecked:
         yield (
             f"The protocol {result.protocol} shows no signed votes, so nothing proves that the "

@@ -1,4 +1,9 @@
-"""Writes a ``chain.sqlite``."""
+"""Writes ``chain.sqlite``, the database in which a run's folder stores its chain.
+
+The file holds the blocks with their receipts, the final balances and state, and the ``Origin``: the
+genesis and whatever else is needed to verify the signatures. ``meta`` is a table of keys and values
+that describe the run.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +53,7 @@ def write_chain(
             apply_postings(balances, all_receipts(block))
         _insert(connection, "balances", balance_rows(opening, balances))
         if count and (ledger := final_ledger()):
+            # The first of the ledger's Merkle trees holds its state.
             rows = state_rows(ledger.trees[0])
             _insert(connection, "state", rows)
             meta[CHECKSUM] = state_checksum(rows)
@@ -64,14 +70,16 @@ def replace_balances(path: Path, rows: Sequence[Row]) -> None:
 
 
 def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
-    """Writes the file of a run of the protocol alone, whose ``meta`` says why it has no rows."""
+    """Writes the file for a run of consensus without a ledger. A note in its ``meta`` says why it
+    has no rows."""
     with _transaction(path) as connection:
         connection.executescript(EMPTY_SCHEMA)
         _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
 
 
 def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
-    """Fills ``obligations``, or adds one of the ``RUN_TABLES``. Integers may be of any size."""
+    """Inserts rows into the table ``obligations``, or creates and fills one of the ``RUN_TABLES``,
+    which hold a run's measurements. Integers may be of any size."""
     with _transaction(path) as connection:
         if name in RUN_TABLES:
             connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
@@ -80,8 +88,10 @@ def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
         for row in rows:
             try:
                 cursor.execute(insert, row)
-            except OverflowError:
-                cursor.execute(insert, [storable(it) if type(it) is int else it for it in row])
+            except OverflowError:  # SQLite's integers have only 64 bits.
+                cursor.execute(
+                    insert, [storable(cell) if type(cell) is int else cell for cell in row]
+                )
 
 
 @contextmanager

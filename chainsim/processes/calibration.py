@@ -1,8 +1,9 @@
-"""Measures this machine's CPU, disk and network costs with the code that real nodes run.
+"""Measures this machine's CPU, disk and network costs, so that a simulation can use them.
 
-A simulated CPU is charged only for signatures and transactions. So the price of a signature
-includes sending a message, and that of a verification receiving one. Each operation is timed after
-a pause, because a validator that waits for the network finds its caches cold.
+It times the code that real nodes run. A simulated CPU is charged only for signatures and
+transactions. So the price of a signature includes sending a message, and that of a verification
+includes receiving one. Each operation is timed after a pause, because a validator that waits for
+the network finds its caches cold.
 """
 
 from __future__ import annotations
@@ -51,6 +52,7 @@ consensus = {{ protocol = "{protocol}", signatures = "ed25519" }}
 network = {{ latency = {{ kind = "uniform", low = "10ms", high = "20ms" }} }}
 workload = [{{ kind = "transfers", rate = "6/s", start = "0s", stop = "{seconds}s" }}]
 """
+"""The scenario that ``calibrated`` runs both as real processes and simulated."""
 TRIAL_S: Final = 8
 MAX_PERCENT: Final = 2000
 """Upper bound of the factor, in percent, by which contention for cores scales CPU costs."""
@@ -90,6 +92,7 @@ def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
     if real_us is None:
         raise ProcessFailed(f"{size} validators decided no block: this machine is too busy")
     trial = replace(trial, consensus=replace(trial.consensus, signatures="fast"))
+    # Bisect the factor (in percent) geometrically, until it is known to within 5 %.
     low, high = 100, MAX_PERCENT
     while high * 100 > low * 105:
         middle = isqrt(low * high)
@@ -132,10 +135,10 @@ class _Bench:
         )
 
     async def _sign(self, index: int) -> None:
-        wanted = self._setup.plan[index]
-        number = 1 + sum(it.party == wanted.party for it in self._setup.plan[:index])
-        signer, chain = self._setup.keys.party(wanted.party), self._setup.genesis.hash
-        request = Request(chain, 0, wanted.party, number, wanted.operation, signer.public_key)
+        planned = self._setup.plan[index]
+        number = 1 + sum(earlier.party == planned.party for earlier in self._setup.plan[:index])
+        signer, chain = self._setup.keys.party(planned.party), self._setup.genesis.hash
+        request = Request(chain, 0, planned.party, number, planned.operation, signer.public_key)
         self._requests.append(signed(request, signer))
 
     async def _verify(self, index: int) -> None:
@@ -152,6 +155,7 @@ class _Bench:
         await trio.to_thread.run_sync(self._files.flush().sync)
 
     async def _round_trip_us(self) -> int:
+        """Times a request that goes to a second endpoint and back, over TLS on this machine."""
         here, there = self._setup.spec.directory[:2]
         back, returned = trio.open_memory_channel[None](1)
 

@@ -38,6 +38,7 @@ VALIDITY: Final = (
 _CLAIM: Final = x509.ObjectIdentifier("2.999.1")
 """OID of the claim extension, under the example arc, which needs no registration."""
 _ISSUER: Final = Ed25519PrivateKey.from_private_bytes(bytes(32))
+"""The key that signs all certificates. It is all zeros, and deliberately no secret."""
 
 
 class PeerRejected(Exception):
@@ -65,9 +66,13 @@ class Identity:
         key = Ed25519PrivateKey.generate()
         payload = _claimed(id_, key.public_key())
         claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MAX_KEYS:]])
-        own = _issued("node", key.public_key(), x509.UnrecognizedExtension(_CLAIM, encode(claim)))
+        certificate = _issued(
+            "node", key.public_key(), x509.UnrecognizedExtension(_CLAIM, encode(claim))
+        )
         with tempfile.NamedTemporaryFile(prefix=".tls-", dir=scratch) as file:
-            file.write(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + own)
+            file.write(
+                key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + certificate
+            )
             file.flush()
             self.answering: Final = _context(ssl.PROTOCOL_TLS_SERVER, file.name)
             """Context for inbound connections."""
@@ -94,6 +99,7 @@ def peer_of(der: bytes | None) -> Peer:
 
 
 def _claimed(id_: NodeId, tls_key: Ed25519PublicKey) -> bytes:
+    """The digest that each node key signs to vouch for a TLS key."""
     return digest_of("tls-key", id_, tls_key.public_bytes_raw())
 
 

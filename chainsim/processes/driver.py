@@ -1,4 +1,13 @@
-"""Runs one node with real files, sockets and clock, using the loop of ``nodes.host``."""
+"""The event loop that runs one node with real files, sockets and a real clock.
+
+A node is a pure state machine: ``node.handle(event)`` returns *effects*, such as ``Persist`` and
+``Send``. The ``Driver`` feeds it messages and timers, and carries out its effects. ``EffectHost``
+holds each message back until all earlier writes are fsynced, so that a crash can't make the node
+forget a vote that it has sent.
+
+Everything that happens is also written as a *record* to the ``Journal``, the trace file that the
+checks read. The *superblock* is a small file that says how much of each data file is durable.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +51,7 @@ from nodes.validator import Validator
 MAX_BUFFERED_BYTES: Final = MAX_MESSAGE_BYTES
 """Limit on one peer's unhandled messages. Beyond it, reading from only that peer pauses."""
 MAX_UNSYNCED: Final = SENDER_LIMIT
-"""Limit on events handled during one fsync. Beyond it, the node waits for the disk."""
+"""Limit on the events that are handled during one fsync. Beyond it, the node waits for the disk."""
 SLICE_US: Final = 10_000
 """Time for which the node handles events before it yields to socket and disk tasks."""
 BETWEEN_MARKS_S: Final = 0.5
@@ -95,6 +104,7 @@ class Driver:
         known = CLIENT_FORMATS if self._party else formats(self._protocol)
         self._files: Final = Files(folder, self.id, known)
         self._found = self._files.open()
+        """What was recovered from the files; ``boot`` hands it to the node."""
         if self._found.forgotten:
             raise Amnesia(self._found.forgotten)
         self.traffic: Final = Traffic()
@@ -107,7 +117,9 @@ class Driver:
         self._messages: Final = SignedMessages(self._protocol)
         self._host: Final = EffectHost(self._files, timers)
         self._ingress: Final = Ingress()
+        """The queue of incoming messages and submissions."""
         self._senders: Final[dict[NodeId, int]] = {}
+        """Peer -> the number by which the ingress queue knows it."""
         self._buffered: Final[Counter[NodeId]] = Counter()
         """Bytes of unhandled messages, by peer."""
         self._outgoing: Final[list[tuple[NodeId, str, bytes]]] = []
@@ -119,11 +131,13 @@ class Driver:
         self._writes = trio.Event()
         """Set when a write needs an fsync."""
         self._syncs: tuple[int, Flush] | None = None
-        """The fsync under way, with its mark."""
+        """The fsync under way, with the host's mark for the writes that it covers."""
         self._unmarked: Flush | None = None
         """The last fsync, while the superblock doesn't record it yet."""
         self._synced: Final = trio.lowlevel.ParkingLot()
+        """Tasks that wait for the next fsync to finish."""
         self._unsynced = 0
+        """The number of events since the last fsync that left writes waiting."""
 
     def clock_us(self, now_us: int) -> int:
         """Converts monotonic time to the node's local clock."""
@@ -207,7 +221,7 @@ class Driver:
             await self._wakes.wait()
 
     def _next(self) -> Event | None:
-        """The next event: timers first, then consensus, then clients (see ``Ingress``)."""
+        """The next event, if any: timers first, then consensus messages, then clients' requests."""
         now_us = self.now_us()
         key = self._host.timers.expire(now_us)
         if key is not None:
@@ -227,6 +241,7 @@ class Driver:
     # Effects
 
     def _act(self, effects: list[Effect]) -> None:
+        """Carries out the effects that need not wait; the host keeps the rest until an fsync."""
         for effect in self._host.apply(self.now_us(), effects):
             match effect:
                 case Persist() | Compact():
@@ -245,11 +260,13 @@ class Driver:
             self._send(effect)
 
     def _claim(self, claim: Claim) -> None:
-        """Hook for subclasses that trace claims. Deployments don't, as traces may have gaps."""
+        """Hook for subclasses that trace a ``Claim``, which a protocol states for the checks.
+        Deployed nodes don't, because their traces may have gaps."""
 
     def _send(self, effect: Send | Broadcast) -> None:
         message, party = effect.message, self._party
-        # A party and a validator may share a name: requests are the clients' alone to sign.
+        # Trace the message only if this node signed it. A party and a validator may share a name,
+        # so a request that a validator forwards is never its own.
         if message.sender == (party or self.id) and (party or type(message) is not Request):
             self._announce(self.now_us(), message)
         payload = encode(message)
@@ -310,6 +327,7 @@ class Driver:
                 self._synced.unpark_all()
 
     def _complete(self, mark: int, flush: Flush) -> None:
+        """Notes that an fsync has finished, and traces what had to wait for it."""
         self._record(Persisted(self.now_us(), self.id, self._files.complete(mark)))
         for item in self._host.disclose():
             self._emit(item)
@@ -341,12 +359,14 @@ class Driver:
             self._emit(item)
 
     def _announce(self, now_us: int, message: Message) -> None:
+        """Traces a message that this node signed, and any certificates that it shows."""
         self._record(self._messages.record(now_us, self.id, message))
         shown = self._messages.shown(now_us, self.id, message)
         if shown is not None:
             self._record(shown)
 
     def _emit(self, item: Effect | TimerKey) -> None:
+        """Traces an effect or a fired timer. An ``Answer`` is a client's news on a request."""
         if not isinstance(item, Answer):
             self._record(RECORDS[type(item)](self.now_us(), self.id, item))
             if isinstance(item, Milestone) and item.certified is not None:
@@ -365,23 +385,31 @@ class Driver:
 
 def node_reports(drivers: Iterable[Driver]) -> dict[NodeId, NodeReport]:
     """The current state of each validator and observer among ``drivers``."""
-    found = {}
+    reports = {}
     for driver in drivers:
         node = driver.node
         if isinstance(node, Validator):
             status, members = node_status(node, node.held()), node.committee.members
-            found[node.id] = NodeReport(
+            reports[node.id] = NodeReport(
                 status, members, node.changing, node.halted, *driver.backlog
             )
         elif isinstance(node, Observer):
             status = NodeStatus(up=True, view=0, active=True, executed=node.height)
-            found[node.id] = NodeReport(status, halted=node.stopped)
-    return found
+            reports[node.id] = NodeReport(status, halted=node.stopped)
+    return reports
 
 
 def snapshot(drivers: Collection[Driver]) -> Snapshot:
     """Captures the balances of validators and the pending requests of clients."""
     return Snapshot(
-        {d.id: ledger_status(d.node) for d in drivers if isinstance(d.node, Validator)},
-        {d.id: d.node.waits_for() for d in drivers if isinstance(d.node, Client)},
+        {
+            driver.id: ledger_status(driver.node)
+            for driver in drivers
+            if isinstance(driver.node, Validator)
+        },
+        {
+            driver.id: driver.node.waits_for()
+            for driver in drivers
+            if isinstance(driver.node, Client)
+        },
     )

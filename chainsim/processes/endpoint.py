@@ -1,12 +1,12 @@
 """A node's links to its peers: framed messages over mutually authenticated TLS 1.3.
 
-Two nodes share one connection. If it breaks, the side that opened it reconnects with exponential
-backoff, and outgoing messages queue up to a limit. Messages may be lost with a connection; the
-protocols retransmit.
+Two nodes share one connection; a newer one closes the older. If it breaks, the side that opened it
+reconnects with exponential backoff. Messages may be lost with a connection; the protocols
+retransmit. After the TLS handshake, both sides exchange *greetings*, by which the ``Gate`` decides
+whether to admit the peer.
 
-A peer has one connection; a newer one closes the older. Messages that overflow a send queue are
-dropped and counted as ``overflow``, and those that wait too long for a connection as ``down``. A
-full receive queue pauses reading, and then drops messages.
+Messages that overflow a send queue are dropped and counted as ``overflow``, and those that wait too
+long for a connection as ``down``. A full receive queue pauses reading, and then drops messages.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from nodes.wal import decoded
 
 LOOPBACK: Final = "127.0.0.1"
 HANDSHAKE_S: Final = 20
-"""A peer that isn't admitted by then is disconnected."""
+"""Seconds after which a peer that has not been admitted is disconnected."""
 HANDSHAKES: Final = 64
 """Limit on pending inbound handshakes, plus one for each known peer. Beyond it the oldest is
 closed, so that idle connections can't block peers."""
@@ -51,6 +51,7 @@ because they are retransmitted; then requests and replies."""
 STALE_S: Final = 1.0
 """Time after which a message queued for a disconnected peer is dropped."""
 CHUNK: Final = 1 << 16
+"""The size in bytes of one read, and of the consensus messages in one write."""
 REQUESTS_CHUNK: Final = 1 << 12
 """Bytes of requests and replies in one write, which a later consensus message cannot overtake."""
 
@@ -214,7 +215,8 @@ class Endpoint:
             pause_s = min(2 * pause_s, MAX_BACKOFF_S)
 
     async def _serve(self, stream: trio.abc.Stream, wanted: NodeId | None) -> None:
-        """Authenticates the peer, then exchanges messages until the connection closes."""
+        """Authenticates the peer, then exchanges messages until the connection closes. ``wanted``
+        is the peer that was dialled; None for an inbound connection."""
         context = self._identity.answering if wanted is None else self._identity.calling
         secured: trio.SSLStream[Any] = trio.SSLStream(
             stream, context, server_side=wanted is None, https_compatible=True
@@ -245,11 +247,13 @@ class Endpoint:
                 raise PeerRejected(f"connected to {wanted}, but {peer.id} answered")
             await self._greet(peer, stream, calls=wanted is not None)
             return peer
+        # Reached only if ``limited`` cancelled the handshake: it timed out, or was evicted.
         raise trio.TooSlowError
 
     async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
         """The handshake: exchanges proofs of newer committees, then admission decisions."""
         heard: Greeting | None = None
+        # The sides take turns, two greetings each; the caller begins.
         for speaks in (calls, not calls) * 2:
             if speaks:
                 await stream.send_all(frame(encode(self._gate.greeting(peer, heard))))
@@ -277,9 +281,9 @@ class Endpoint:
         connection = _Connection(peer, stream)
         ended: list[Exception] = []
 
-        async def until_gone(way: Callable[[_Connection], Awaitable[None]]) -> None:
+        async def until_gone(loop: Callable[[_Connection], Awaitable[None]]) -> None:
             try:
-                await way(connection)
+                await loop(connection)
             except _CONNECTION_ERRORS as error:
                 ended.append(error)
             scope.cancel()
@@ -290,8 +294,8 @@ class Endpoint:
         log.info("peer-connected", peer=peer.id)
         async with trio.open_nursery() as nursery:
             scope = self._current[peer.id] = nursery.cancel_scope
-            for way in (self._send_loop, self._receive_loop, self._watchdog):
-                nursery.start_soon(until_gone, way)
+            for loop in (self._send_loop, self._receive_loop, self._watchdog):
+                nursery.start_soon(until_gone, loop)
         if self._current.get(peer.id) is scope:
             del self._current[peer.id]
             log.info("peer-disconnected", peer=peer.id)

@@ -1,8 +1,12 @@
-"""Stores a node's disk as real files, in the format of ``docs/internals/disk.md``.
+"""Stores a node's durable data as real files, in the format of ``docs/internals/disk.md``.
+
+Each *area* (the vote log, or the blocks) is one append-only file. A *compaction* rewrites the file
+with fewer records, and raises its *generation*. A ``Mark`` is a position in a file: (generation,
+records, bytes). The *superblock* is a small file with the mark up to which each file is durable.
 
 Writes are buffered in memory. ``Files.flush`` hands all of them to a worker thread, which calls
-``Flush.sync``. The superblock's durability marks are written later (``Flush.mark``), because no
-message waits for them: they may understate how much is durable, but never overstate it.
+``Flush.sync``. The superblock is written later (``Flush.mark``), because no message waits for it:
+it may understate how much is durable, but never overstate it.
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ class _File:
         """Buffered bytes to append, or a complete replacement file after a compaction."""
 
     def write(self, write: Write) -> None:
+        """Buffers one more record (``Persist``), or a compaction that replaces the whole file."""
         generation, records, length = self.mark.generation, self.mark.records, self.mark.length
         if isinstance(write, Persist):
             key = FileId(self._owner, self.area, generation).key
@@ -66,7 +71,7 @@ class Flush:
 
     def replaces(self, area: Area) -> bool:
         """Whether the flush compacts a file, and thus discards records."""
-        return any(each == area and not offset for each, _, offset in self._parts)
+        return any(written == area and not offset for written, _, offset in self._parts)
 
     def write(self) -> None:
         """Writes the data without an fsync, so that a power cut may still lose it."""
@@ -127,6 +132,7 @@ class Files(Disk):
             (self._folder / (area + durable.NEW_SUFFIX)).unlink(missing_ok=True)
             before = image.get(area, b"")
             generation, data = reading.generation, before[: reading.length]
+            # Generation 0 means that the file has no readable header, so it begins again.
             if not generation:
                 generation = _generation(image, self._owner, area) + 1
                 data = wal.new_file(FileId(self._owner, area, generation))
@@ -199,7 +205,8 @@ def lock_exclusively(file: IO[bytes]) -> None:
 
 
 def _sync_descriptor(descriptor: int) -> None:
-    """On macOS, fsync leaves the data in the drive's cache; only ``F_FULLFSYNC`` flushes that."""
+    """Makes an open file durable. On macOS, fsync leaves the data in the drive's cache; only
+    ``F_FULLFSYNC`` flushes that."""
     import fcntl
 
     if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:

@@ -31,7 +31,7 @@ class Frames:
         prefix exceeds the limit."""
         buffer = self._data
         buffer += data
-        found = []
+        payloads = []
         start = 0
         while len(buffer) - start >= _LENGTH.size:
             (length,) = _LENGTH.unpack_from(buffer, start)
@@ -40,10 +40,10 @@ class Frames:
             end = start + _LENGTH.size + length
             if end > len(buffer):
                 break
-            found.append(bytes(buffer[start + _LENGTH.size : end]))
+            payloads.append(bytes(buffer[start + _LENGTH.size : end]))
             start = end
         del buffer[:start]
-        return found
+        return payloads
 
 
 async def receive_one(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:

@@ -1,10 +1,14 @@
-"""Admission control: a peer may connect if it proves the key that is known for its name.
+"""Decides which peers may connect to a real node: those that prove the key known for their name.
 
-A member's key comes from the newest committee. Other ledger nodes must be listed, and have the
-listed key or their last key as a member. Validators also admit parties by their key in the ledger.
-Before admission, both sides exchange the epoch proofs that the other lacks (rule 29), so a member
-that was offline while all keys changed still learns the current committee. A peer that isn't
-admitted gets nothing else. Admitted peers also exchange the addresses of members that joined later.
+The *committee* is the validator set, and an *epoch* is the period of one committee. A member's key
+comes from the newest committee. Other nodes that keep the ledger (*observers*) must be *listed* in
+the node's configuration, and have the listed key or their last key as a member. Validators also
+admit parties' clients by their key in the ledger.
+
+Before admission, both sides exchange the proofs of the epochs that the other lacks (PBFT rule 29),
+so a member that was offline while all keys changed still learns the current committee. A peer that
+isn't admitted gets nothing else. Admitted peers also exchange the addresses of members that joined
+later.
 """
 
 from __future__ import annotations
@@ -119,11 +123,13 @@ class Gate:
         self.keys: Final = dict(listed)
         """The accepted public key of each peer."""
         self.notes_for: Callable[[NodeId], bytes] = lambda _peer: b""
+        """Gives the ``notes`` of this node's greeting to a peer. The driver may replace it."""
         self.on_notes: Callable[[NodeId, bytes], None] = lambda _peer, _notes: None
         """Receives the notes of an admitted peer's greeting, before any of its messages."""
         self.releases: Final[dict[NodeId, Release | None]] = {}
         """The release that each admitted peer stated in its latest handshake."""
         self.own_followers: Callable[[], dict[NodeId, Follower] | None] = lambda: None
+        """Gives the ``followers`` of this node's greetings. The driver may replace it."""
         self.followers: Final[dict[NodeId, dict[NodeId, Follower] | None]] = {}
         """The observers that each admitted peer stated in its latest handshake."""
         self.member_keys: Final[dict[NodeId, bytes]] = {}
@@ -131,9 +137,11 @@ class Gate:
         self._verifier: Final = spec.verifier
         self._first_parties: Final = frozenset(party.id for party in spec.genesis.parties)
         self._clients: Final[dict[str, NodeId]] = {}
+        """Party -> the node id under which its client has connected."""
         self.announced: Final[dict[NodeId, Announcement]] = {}
         self._unseated: Final[dict[NodeId, Announcement]] = {}
-        """The addresses of observers. One that gets a seat stays connected, and greets no more."""
+        """The addresses that observers announced. They are kept because an observer that becomes a
+        member stays connected, and doesn't announce its address again."""
         self.on_change: Callable[[Committee], None] = lambda _committee: None
         """Called with the newest committee, after that or an address has changed."""
         self._committee = spec.genesis.committee
@@ -160,11 +168,13 @@ class Gate:
         """Whether the peer holds the key that is currently valid for its name."""
         node = self._node
         if not self.has_right(peer.id):
+            # The peer can only be a party's client. That is named after its party, with a suffix
+            # after a dot if a validator has the party's name.
             name = peer.id.partition(".")[0]
             party = node.ledger.get(PARTY, name) if isinstance(node, Validator) else None
             # A party that joined later may have a validator that is not admitted yet.
-            own = () if name in self._first_parties else (name,)
-            ids = client_id(name, self._ledger_nodes), client_id(name, own)
+            own_validator = () if name in self._first_parties else (name,)
+            ids = client_id(name, self._ledger_nodes), client_id(name, own_validator)
             if party is None or peer.id not in ids:
                 return False
             if party.public_key in peer.keys:
@@ -179,9 +189,12 @@ class Gate:
 
     def announce(self, address: str, signers: Sequence[Signer]) -> None:
         """Adds this node's signed address to its handshake messages."""
-        own = Announcement(self._node.id, address, self._clock_us())
-        signed = {s.public_key.hex(): s.sign(own.digest(self._chain)) for s in signers[-MAX_KEYS:]}
-        self.announced[own.id] = msgspec.structs.replace(own, signatures=signed)
+        unsigned = Announcement(self._node.id, address, self._clock_us())
+        signed = {
+            signer.public_key.hex(): signer.sign(unsigned.digest(self._chain))
+            for signer in signers[-MAX_KEYS:]
+        }
+        self.announced[unsigned.id] = msgspec.structs.replace(unsigned, signatures=signed)
 
     def greeting(self, peer: Peer, heard: Greeting | None) -> Greeting:
         """Builds the next handshake message, with proofs of the epochs that the peer lacks."""
@@ -208,7 +221,8 @@ class Gate:
         if greeting.addresses and self.admits(peer):
             self._learn_addresses(greeting.addresses)
             if peer.id not in self._committee:
-                self._unseated.update((it.id, it) for it in greeting.addresses if it.id == peer.id)
+                own = (address for address in greeting.addresses if address.id == peer.id)
+                self._unseated.update((address.id, address) for address in own)
         if greeting.admits and self.admits(peer):
             self.releases[peer.id] = greeting.release
             self.followers[peer.id] = greeting.followers
@@ -219,23 +233,24 @@ class Gate:
 
     def _learn_addresses(self, addresses: tuple[Announcement, ...]) -> None:
         """Keeps each member's newest address, if the member's current key signed it."""
-        for each in addresses:
-            known = self.announced.get(each.id)
-            if each.id not in self._committee or each.id == self._node.id:
+        for address in addresses:
+            known = self.announced.get(address.id)
+            if address.id not in self._committee or address.id == self._node.id:
                 continue
-            if known is not None and known.clock_us >= each.clock_us:
+            if known is not None and known.clock_us >= address.clock_us:
                 continue
-            key = self._committee.public_key(each.id)
-            signature = each.signatures.get(key.hex(), b"")
-            if self._verifier.verify(key, each.digest(self._chain), signature):
-                self.announced[each.id] = each
+            key = self._committee.public_key(address.id)
+            signature = address.signatures.get(key.hex(), b"")
+            if self._verifier.verify(key, address.digest(self._chain), signature):
+                self.announced[address.id] = address
                 self.on_change(self._committee)
 
     def _ends(self, epoch: int) -> tuple[CertifiedState, ...]:
+        """The signed states that end each epoch from ``epoch`` on, and name the next committee."""
         if not isinstance(self._node, Validator):
             return ()
         states = self._node.full.states_since(max(0, epoch))
-        return tuple(each for each in states if each.state.epoch > epoch)[:MAX_EPOCHS]
+        return tuple(end for end in states if end.state.epoch > epoch)[:MAX_EPOCHS]
 
     def _learn(self, ends: tuple[CertifiedState, ...]) -> bool:
         """Adopts each next validator set whose proof is valid; returns whether any was adopted."""
@@ -253,7 +268,7 @@ class Gate:
     def _adopt(self, committee: Committee) -> None:
         if committee.epoch >= self._committee.epoch:
             self._committee = committee
-            self.member_keys.update((it.id, it.public_key) for it in committee.members)
+            self.member_keys.update((member.id, member.public_key) for member in committee.members)
             self.keys.update(self.member_keys)
             self._learn_addresses(tuple(self._unseated.values()))
             self.on_change(committee)

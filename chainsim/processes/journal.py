@@ -1,4 +1,8 @@
-"""A process's trace file: append-only frames, which can be read while the file grows.
+"""Writes and reads the trace file of a real process: a log of everything that its nodes did.
+
+The checks and the summary are computed from these files. An entry is either a ``Record`` of an
+event, as in a simulation, or a ``Note`` on the process itself. Each is a length-prefixed frame with
+a CRC-32, so the file can be read while it grows.
 
 Entries reach the operating system before the messages that they describe are sent. After a SIGKILL,
 the file therefore covers everything that another node may have received.
@@ -61,9 +65,16 @@ class Traffic(msgspec.Struct):
 
     def counts(self) -> MessageCounts:
         """Totals for the summary. Messages lost with a process or connection count as in flight."""
-        open_ = sum(self.sent.values()) - sum(self.delivered.values()) - sum(self.dropped.values())
+        in_flight = (
+            sum(self.sent.values()) - sum(self.delivered.values()) - sum(self.dropped.values())
+        )
         return MessageCounts(
-            self.sent, self.delivered, self.dropped, self.causes, max(0, -open_), max(0, open_)
+            self.sent,
+            self.delivered,
+            self.dropped,
+            self.causes,
+            max(0, -in_flight),
+            max(0, in_flight),
         )
 
 
@@ -80,7 +91,9 @@ class NodeReport(msgspec.Struct, frozen=True, omit_defaults=True):
     changing: bool = False
     """Whether a change of the committee is ordered and not in force yet."""
     halted: str = ""
+    """The reason why the node has stopped for good, if it has."""
     events: int = 0
+    """Number of events that wait to be handled."""
     writes: int = 0
     """Number of writes that wait for an fsync."""
 
@@ -106,7 +119,8 @@ class Snapshot(msgspec.Struct, frozen=True, tag="reading"):
 
 
 class Access(msgspec.Struct, frozen=True, tag="access"):
-    """A deployed node's public keys and its observers' keys, before its boot and on a change."""
+    """Trace entry: a deployed node's public keys and its observers' keys. It is written before the
+    node boots, and whenever they change."""
 
     keys: tuple[bytes, ...]
     observers: dict[NodeId, bytes]
@@ -134,7 +148,10 @@ class DiskFaultTriggered(msgspec.Struct, frozen=True, tag="struck"):
 
 
 class FaultEffects(msgspec.Struct, frozen=True, tag="effects"):
-    """Trace entry: a fault's effects in this process since its last entry (``nodes.touched``)."""
+    """Trace entry: what an injected fault did in this process since the fault's last entry.
+
+    The fields repeat the counters in ``nodes.touched``, which documents them.
+    """
 
     window: tuple[int, int]
     counts: dict[str, int]
@@ -189,6 +206,7 @@ def _checksum(payload: bytes) -> bytes:
 
 def _pack(record: Record) -> _Packed:
     shared = None
+    # The type of this field depends on the protocol, so the reader needs another decoder for it.
     if field := "proposal" if type(record) is Proposed else shared_field(record):
         shared = getattr(record, field)
         record = msgspec.structs.replace(record, **{field: None})
@@ -230,6 +248,7 @@ class Reader:
                 self._offset += len(data)
                 for payload in filter(None, self._frames.feed(data)):  # a power cut leaves zeros
                     if self._is_torn:
+                        # A wrong checksum is only an interrupted write if no entry follows.
                         raise InvalidFrame("a journal entry has a wrong checksum")
                     if payload[:4] != _checksum(payload[4:]):
                         self._is_torn = True
@@ -248,7 +267,7 @@ class Reader:
 
 
 def _read(payload: Any, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
-    found = decoded(payload, decoder)
-    if found is None:
+    value = decoded(payload, decoder)
+    if value is None:
         raise InvalidFrame("a journal entry can't be decoded")
-    return found
+    return value

@@ -1,4 +1,9 @@
-"""Reads a block, or a list of blocks with the changes of leader between them.
+"""Reads a block of a stored chain, or a list of blocks with the changes of leader between them.
+
+A header stores only a view number: PBFT's view, QBFT's round or Raft's term. The leader is worked
+out from the protocol's rule. For an *opaque* protocol such as Raft, whose messages chainsim can't
+read, it comes from the run's trace (its log of events). An *epoch* is a period with one validator
+set.
 
 Changes of leader and proposers may be unknown under a user's protocol, and under QBFT up to release
 0.11.0.
@@ -22,8 +27,9 @@ from consensus.messages import Batch
 from nodes.ledger.values.receipts import EPOCH_END
 
 _ENTERED: Final = "new-view-entered"
+"""The event in the trace with which a validator enters a view."""
 _BLAMES_LEADER: Final = ("leader-out", "leader-abandoned", "term-lost")
-"""The kinds of reason whose node is a leader."""
+"""The kinds of reason for an outage that name a leader as the node at fault."""
 
 
 class BlockReader:
@@ -38,6 +44,7 @@ class BlockReader:
         header = source.headers[height]
         entries = list(map(self._entries.of, lookup.receipts(source.database, height=height)))
         fields = header._asdict()
+        # Only transactions have a hash. The other entries are actions of the ledger itself.
         fields["transactions"] = tuple(entry for entry in entries if entry.hash)
         return Block(
             source.notes,
@@ -50,6 +57,7 @@ class BlockReader:
         )
 
     def between(self, first: int, last: int) -> Blocks:
+        """The blocks from height ``first`` to ``last``, inclusive, and their changes of leader."""
         lines, changes = [], []
         for height, row in self._source.headers.items():
             if first <= height <= last:
@@ -67,11 +75,13 @@ class BlockReader:
         epochs = {0: tuple(seat.id for seat in self._source.genesis.validators)}
         for receipt in lookup.accepted(self._source.database, [EPOCH_END]):
             epoch = self._source.headers[receipt.height].epoch + 1
+            # The receipt's data has a key for each new validator, besides the key "epoch".
             epochs[epoch] = tuple(name for name in receipt.data if name != "epoch")
         return epochs
 
     def proposed_us(self, height: int) -> int | None:
-        """The time in a block's proposal; None for a null batch, and for an earlier release."""
+        """The time in a block's proposal. None for a null batch (a filler that a new leader
+        proposes), and if the chain is from a release that stored no batches."""
         batch = self._batch(height)
         return batch.time_us if batch and batch.time_us else None
 
@@ -85,6 +95,7 @@ class BlockReader:
         return batch_at(self._source.database, height) if is_stored else None
 
     def _leader(self, header: HeaderRow) -> str | None:
+        """The leader of the view in a header; None if it can't be worked out."""
         protocol, ids = self._source.protocol, self.validators.get(header.epoch)
         if protocol is None or not ids:
             return None
@@ -112,17 +123,22 @@ class BlockReader:
     def _view_beginnings(self) -> set[int]:
         """The times at which a view was first entered."""
         has_rounds = self._source.protocol and self._source.protocol.rounds
-        ends = [receipt.height for receipt in lookup.accepted(self._source.database, [EPOCH_END])]
+        epoch_ends = [
+            receipt.height for receipt in lookup.accepted(self._source.database, [EPOCH_END])
+        ]
         first_us: dict[tuple[int, int], int] = {}
         for record in traced.records(self._source.trace, f'"event":"{_ENTERED}"'.encode()):
             if isinstance(record, Reached):
                 # Rounds are numbered from 0 for each block, and views for each epoch.
-                period = record.sequence if has_rounds else bisect_right(ends, record.sequence)
+                period = (
+                    record.sequence if has_rounds else bisect_right(epoch_ends, record.sequence)
+                )
                 view = period, record.view
                 first_us[view] = min(record.at_us, first_us.get(view, record.at_us))
         return set(first_us.values())
 
     def _follows_change(self, header: HeaderRow) -> bool:
+        """Whether the leader changed between a block's parent and the block."""
         protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
         if protocol is None:  # a user's protocol may begin a view with every block
             return False
@@ -133,9 +149,13 @@ class BlockReader:
         return header.view > parent.view
 
     def _cause(self, header: HeaderRow) -> str:
-        """The recorded cause of the last outage between a block's parent and the block. On slow
-        links, validators may give up on a leader before its first block is executed. That outage
-        belongs to the next change, so one that blames a leader must blame a replaced one."""
+        """The cause of the change of leader before a block; "" if it is unknown.
+
+        This is the recorded cause of the last outage between the block's parent and the block. On
+        slow links, validators may give up on a leader before its first block is executed. Such an
+        outage belongs to the next change, so an outage that blames a leader counts only if that
+        leader was replaced here.
+        """
         source, height = self._source, header.height
         start_us = source.executed_us(height - 1) if height - 1 in source.headers else 0
         # A new leader may begin with empty blocks, which carry their parent's time.
@@ -146,21 +166,23 @@ class BlockReader:
         end_us = source.executed_us(height)
         if source.summary is None or start_us is None or end_us is None:
             return ""
+        # ``is_collected`` means that the chain comes from real validators, not from a simulation.
         end_us = max(end_us, 0 if source.is_collected else self.proposed_us(height) or 0)
         replaced = self._replaced(header)
-        led_us = min(start_us, self.proposed_us(header.height - 1) or start_us)
+        # An outage that blames a replaced leader counts from the proposal of the parent on.
+        parent_proposed_us = min(start_us, self.proposed_us(header.height - 1) or start_us)
         for period in reversed(source.summary.service.periods):
             since_us = start_us
             if period.reason.kind in _BLAMES_LEADER and replaced:
                 if replaced.isdisjoint(period.reason.nodes):
                     continue
-                since_us = led_us
+                since_us = parent_proposed_us
             if period.cause and period.from_us < end_us and period.until_us > since_us:
                 return period.cause
         return ""
 
     def _replaced(self, header: HeaderRow) -> set[str]:
-        """The known leaders from the view of a block's parent up to that of the block."""
+        """The leaders that were replaced between a block's parent and the block, where known."""
         protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
         first = 0  # Rounds are numbered from 0 for each block, and views for each epoch.
         if protocol and parent and not protocol.rounds:

@@ -1,7 +1,9 @@
-"""Dates the times of a run by the business days that its ledger opened.
+"""Gives the calendar date of a time in a run, for the screens that show a stored chain.
 
-The clock in ``summary.json`` is unsigned, and only a plan: a fault can delay the opening of a day.
-It adds what the ledger can't know: times of day and the dates between or after business days.
+There are two sources. The ledger's *business day* changes with each DAY_OPEN transaction, and is
+signed. The *planned* clock in ``summary.json`` is unsigned, and only a plan: a fault can delay the
+opening of a day. The plan adds what the ledger can't know: times of day, and the dates between or
+after business days. Times are microseconds since the start of the run.
 """
 
 from __future__ import annotations
@@ -24,6 +26,7 @@ class Days:
 
     def __init__(self, database: Database, genesis: Genesis, planned: Clock) -> None:
         self._openings: Final[list[tuple[int, datetime.date]]] = []
+        """(time, date) for each business day that the ledger opened, in order."""
         holidays = set(genesis.closed.holidays)
         for receipt in lookup.accepted(database, ("DAY_OPEN", "HOLIDAYS_ADD")):
             if isinstance(receipt.body, tx.DayOpen):
@@ -39,7 +42,8 @@ class Days:
         """The run's clock, with the ledger's first day and closed days."""
 
     def _business_day(self, at_us: int) -> datetime.date | None:
-        """The day in force, or the first one before it opens; None if no day was ever opened."""
+        """The business day at a time. Before the first opening, it is the first day; None if no day
+        was ever opened."""
         if not self._openings:
             return None
         opened = bisect_right(self._openings, at_us, key=lambda opening: opening[0])
@@ -50,6 +54,8 @@ class Days:
         clock = self.clock
         # A deadline may lie after the end, when only the plan knows the day.
         signed = self._business_day(at_us) if at_us <= end_us else None
+        # ``is_real`` means that a day lasts 24 hours. With shorter days, the plan is used only
+        # where the ledger has no date, and not far beyond the end of the run.
         is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
         planned = clock.date(at_us) if is_planned else None
         if signed and planned and planned > signed:

@@ -1,4 +1,10 @@
-"""Collects the settled deals of a stored or a live chain, and gives each account's lines."""
+"""Collects the settled deals of a stored or a live chain, for the statements of accounts.
+
+A *deal* is one business event that changed balances, such as a payment or one bidder's purchase in
+an auction. One receipt can settle many deals. A *line* is a deal as one account's statement shows
+it, with the balance after it. Each deal has a *reference*: the text by which its sender knows it.
+``Subjects`` knows the owners of accounts and the units of assets.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +43,8 @@ class BookedDeal(NamedTuple):
     date: datetime.date | None
     reference: str
     turn: int
-    """Counts the receipts with postings, so the payments of one netting share it."""
+    """The rank of its receipt among those that changed balances. Queued payments that settle
+    together (a netting) share one turn."""
 
 
 class DealBook:
@@ -45,20 +52,25 @@ class DealBook:
 
     def __init__(self, genesis: Genesis, subjects: Subjects) -> None:
         self.subjects: Final = subjects
-        self.series: Final[dict[str, Series | None]] = {each.id: each for each in genesis.series}
+        self.series: Final[dict[str, Series | None]] = {
+            series.id: series for series in genesis.series
+        }
+        # A chain that continues an earlier one begins on that chain's business day.
         day = first_state(genesis).values.get(kinds.DAY) if genesis.predecessor else None
         self.date = day.date if day else None
         self._cash_accounts: Final = {
-            each.id: each.cash_account for each in genesis.accounts if each.cash_account
+            account.id: account.cash_account for account in genesis.accounts if account.cash_account
         }
         self._references: Final[dict[tuple[str, ...], str]] = {}
-        """By the kind and the id of a deal, and a bid's number or an order's reserving account."""
+        """The senders' references. A key is (kind of deal, its id). For a bid or an order, a third
+        part is ``bid.NUMBER``, or the account from which the order reserves."""
         self._booked: Final[dict[str, list[BookedDeal]]] = defaultdict(list)
         self._turn = 0
 
     def add_block(self, block: Block) -> list[BookedDeal]:
         """Adds a live block as if it had been stored, and returns its deals."""
         rows, booked = block_rows(block), []
+        # Position in the block -> the transaction's columns with which a ``ReceiptRow`` ends.
         sent = {row[1]: (row[2], *row[-2:]) for row in rows["transactions"]}
         for row, receipt in zip(rows["receipts"], all_receipts(block), strict=True):
             height, position, *result, _, data = row
@@ -70,7 +82,8 @@ class DealBook:
     def add(
         self, receipt: ReceiptRow, postings: Sequence[Posting], logged: str = ""
     ) -> list[BookedDeal]:
-        """Adds a receipt, and returns its deals. ``logged`` is its reference in a replayed log."""
+        """Adds a receipt, and returns its deals. If the run replayed a user's log of payments,
+        ``logged`` is the transaction's reference in that log."""
         if receipt.code != OK:
             return []
         key, data = deal_of(receipt), receipt.data
@@ -81,20 +94,23 @@ class DealBook:
         series = self.series.get(self.subjects.asset_of(receipt.body))
         # An auction notes the cost of each bid that it fills, in the order of their deals.
         bids = (name for name, cost in data.items() if name.startswith("bid.") and cost.isdigit())
+        # A move takes an investor's holding to that investor's new custodian.
         moves = is_move(receipt.body, self.subjects.owners.get)
         deals = settled_deals(
             receipt.type, data, postings, series, self._cash_accounts, is_move=moves
         )
         booked = []
         for number, deal in enumerate(deals):
-            own = deal.orderer and self._references.get((*key, next(bids, deal.orderer)))
-            reference = own or self._references.get(key) or stated or key[1]
+            # The reference of the single bid or order is preferred to that of the whole sale.
+            specific = deal.orderer and self._references.get((*key, next(bids, deal.orderer)))
+            reference = specific or self._references.get(key) or stated or key[1]
             booked.append(BookedDeal(deal, receipt, number, self.date, reference, self._turn))
             for account in {account for account, _ in deal.changes}:
                 self._booked[account].append(booked[-1])
         return booked
 
     def _learn(self, receipt: ReceiptRow, reference: str) -> None:
+        """Remembers what later deals need from a receipt: the date, a series or a reference."""
         self.subjects.learn(receipt.body)
         key, kind = deal_of(receipt), step_of(receipt.type).kind
         match body := receipt.body:
@@ -112,13 +128,15 @@ class DealBook:
     def lines(
         self, openings: Mapping[str, Mapping[str, int]], above: int = 0
     ) -> Iterator[DealLine]:
-        """Yields the lines after the height ``above``, given some accounts' opening balances."""
+        """Yields the lines of the blocks after the height ``above``, for the accounts in
+        ``openings``, which maps account -> asset -> opening balance."""
         changes = []
         for account in openings:
             for booked in self._booked.get(account, ()):
                 for holding, delta in booked.deal.changes.items():
                     if holding[0] == account:
-                        # A netting has no order. With its credits first, no balance is negative.
+                        # The payments of a netting settle at once. Listing the credits first
+                        # keeps the running balance from going negative.
                         is_last = booked.deal.kind == "payment" and delta < 0
                         order = booked.turn, is_last, booked.receipt.position, booked.number
                         changes.append((order, holding, booked))

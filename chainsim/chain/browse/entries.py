@@ -1,4 +1,10 @@
-"""Turns receipts and requests into the entries of lists, and selects such lists."""
+"""Builds the lists of transactions that ``chainsim show`` prints.
+
+An *entry* is one row of such a list: an id, an outcome, and a *line*, which is a sentence on what
+the transaction does. Entries come from the chain's receipts, and from the clients' records of
+requests that are *unordered*, that is, in no block. A receipt without a digest belongs to an action
+of the ledger itself. The codes in ``ENVELOPE`` refuse a request before its content is read.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +28,7 @@ from nodes.ledger.values.codes import ENVELOPE, OK
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
 QUEUEING: Final = tx.types_with("queues")
+"""The types of payment that wait in the ledger's queue if the payer lacks the cash."""
 _PAYMENTS: Final = (*types_of("transfer"), *types_of("payment", effect="opens"))
 TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
     **{name.lower(): (name,) for name in tx.BODIES},
@@ -32,7 +39,8 @@ TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
 }
 """The types of transaction in each list that has a name."""
 _NUMBERED_ROW: Final = "log+"
-"""The start of the id that the workload ``log`` gives a row whose reference is no valid id."""
+"""The workload ``log`` replays a user's file of payments. If a row's reference is no valid id, the
+row gets a number with this prefix instead."""
 _REASONS: Final[dict[Outcome, str]] = {
     "expired": "it had not settled by its deadline",
     "unfilled": "it was allotted nothing",
@@ -51,7 +59,8 @@ _UNORDERED: Final = {
 
 
 def id_of(receipt: ReceiptRow) -> str:
-    """A receipt's name. An invalid envelope uses up no number, so another request may have it."""
+    """The id under which a receipt is shown: ``SENDER#NUMBER``, or else ``HEIGHT.POSITION``."""
+    # An invalid envelope uses up no number, so another request may have the same one.
     if receipt.digest is None or receipt.code in ENVELOPE:
         return f"{receipt.height}.{receipt.position}"
     return f"{receipt.sender}#{receipt.number}"
@@ -59,13 +68,14 @@ def id_of(receipt: ReceiptRow) -> str:
 
 def references_of(receipt: ReceiptRow) -> tuple[str, ...]:
     """The sender's reference, and the id of any payment, trade, sale or official order."""
-    own = receipt.transaction and receipt.transaction.reference
-    names = own, deal_of(receipt)[1], getattr(receipt.body, "order", "")
+    stated = receipt.transaction and receipt.transaction.reference
+    names = stated, deal_of(receipt)[1], getattr(receipt.body, "order", "")
     return tuple(dict.fromkeys(name for name in names if isinstance(name, str) and name))
 
 
 def total_wait_us(entry: ShownEntry) -> int:
-    """The time by which the list ``slowest`` ranks."""
+    """The wait for a result plus the time in the ledger's queue; the list ``slowest`` ranks by
+    it."""
     return (entry.wait_us or 0) + (entry.queued_us or 0)
 
 
@@ -83,6 +93,7 @@ class Entries:
         return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
 
     def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> ShownEntry:
+        """The entry of a receipt, with the outcome that it had by the last block."""
         stages = self.outcomes.stages(receipt)
         end = stages[-1]
         request = self.request(receipt)
@@ -122,6 +133,7 @@ class Entries:
         return request
 
     def _reason(self, receipt: ReceiptRow, stages: list[Stage]) -> str:
+        """Explains a transaction's outcome; "" if there is nothing to explain."""
         subjects, end = self.source.subjects, stages[-1]
         if receipt.code != OK:
             return refusal_line(receipt.code, receipt.detail, receipt.body, subjects)
@@ -156,6 +168,7 @@ class Entries:
         return requests
 
     def of_unordered(self, name: str) -> ShownEntry:
+        """The entry of the request that has this name in ``unordered``."""
         request, subjects = self.unordered[name], self.source.subjects
         # Only blocks store bodies, but the table of requests has the facts of a payment.
         line = f"{request.party} requests {request.type or 'a transaction'}"
@@ -179,6 +192,8 @@ class Entries:
 
     @cached_property
     def _ordered(self) -> dict[tuple[int | None, int | None], ReceiptRow]:
+        """The receipts of all transactions, by (height, position)."""
+        # Every hash begins with the empty prefix.
         receipts = lookup.with_hash(self.source.database, "")
         return {(receipt.height, receipt.position): receipt for receipt in receipts}
 
@@ -190,11 +205,12 @@ class Entries:
         return [*entries, *map(self.of_unordered, self.unordered)]
 
     def is_listed(self, entry: ShownEntry, name: str) -> bool:
-        """Whether one of ``TYPE_LISTS`` has an entry. A move is a transfer, but no payment."""
+        """Whether an entry belongs to the list ``name`` of ``TYPE_LISTS``."""
         if entry.type not in TYPE_LISTS[name]:
             return False
         if name != "payments" or entry.height is None:
             return True
+        # An investor's move to another custodian is a transfer, but no payment.
         receipt = self._ordered[entry.height, entry.position]
         return not is_move(receipt.body, self.source.subjects.owners.get)
 

@@ -1,4 +1,10 @@
-"""Reads the limits on holders, and an investor's holding periods, from a ledger's state."""
+"""Reads the limits on holders, and an investor's holding periods, from a ledger's state.
+
+A *series* is one bond or commodity token. Its rules may limit who holds how much, such as the share
+held abroad, and may lock each purchase for some days before it can be sold. A ``History`` yields
+the accepted transactions that concern a series, from which an exceeded limit is explained. Amounts
+are in minor units, such as cents.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +28,14 @@ from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Series
 
 ToAmount = Callable[[int, str], Amount]
-"""Takes minor units and an asset."""
+"""Makes an ``Amount`` from a number of minor units and an asset's id."""
 
 
 def limits_in(
     state: LedgerState, series: Series, amount: ToAmount, history: History | None
 ) -> tuple[HolderLimit[Amount], ...]:
-    """The limits of a series with their use. Without a ``history``, an excess has no reasons."""
+    """The limits of a series, each with how much of it is used. Without a ``history``, an exceeded
+    limit comes without an explanation."""
     if not series.rules.limits:
         return ()
     parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
@@ -38,6 +45,7 @@ def limits_in(
         if asset == series.id:
             balances.append((account, balance.total))
             by_owner[accounts[account].owner] += balance.total
+    # Add up what the holding periods still lock.
     locked = 0
     for owner, held in by_owner.items():
         locked += sum(minor for _, minor in sale_dates(state, owner, series.id, held))
@@ -45,12 +53,15 @@ def limits_in(
 
 
 def sellable_of(state: LedgerState, owner: str, amount: ToAmount) -> Iterator[Sellable]:
-    """When an investor may sell its holdings of the series that have a holding period."""
+    """Yields an investor's holdings of the series that have a holding period, split by the first
+    day on which each part may be sold. That day is None for the part that is free already."""
     party = state.get(kinds.PARTY, owner)
-    ids = [each.id for each in state.entries(kinds.SERIES).values() if each.rules.hold_days]
+    ids = [listed.id for listed in state.entries(kinds.SERIES).values() if listed.rules.hold_days]
     if not ids or party is None or party.role != "investor":
         return
-    accounts = [each.id for each in state.entries(kinds.ACCOUNT).values() if each.owner == owner]
+    accounts = [
+        record.id for record in state.entries(kinds.ACCOUNT).values() if record.owner == owner
+    ]
     for series in sorted(ids):
         balances = (state.get(kinds.BALANCE, account, series) for account in accounts)
         held = sum(balance.total for balance in balances if balance)
@@ -61,10 +72,12 @@ def sellable_of(state: LedgerState, owner: str, amount: ToAmount) -> Iterator[Se
 
 
 def stored_history(database: Database, series: str) -> Iterator[Accepted]:
-    """The ``History`` of a stored chain."""
+    """Yields, in the chain's order, the accepted transactions of ``TRACED_TYPES`` and all changes
+    of a series' balances. With the database bound, this function is a ``History``."""
     receipts = {(row.height, row.position): row for row in lookup.accepted(database, TRACED_TYPES)}
     postings = defaultdict[tuple[int, int], list[Posting]](list)
     for row in lookup.postings(database, asset=series):
+        # A row begins with its height and position; the rest is the posting.
         postings[row.height, row.position].append(Posting(*row[2:]))
     for place in sorted({*receipts, *postings}):
         if receipt := receipts.get(place):

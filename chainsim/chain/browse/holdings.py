@@ -1,4 +1,8 @@
-"""Reads statements of accounts, and the holders of assets.
+"""Reads the statements of accounts, and the holders of assets, from a stored chain.
+
+An asset is a currency or a *series* (a bond or a commodity token). A balance is split into
+*partitions*, such as free and reserved. ``source.state`` is the ledger's final state; a folder may
+lack it, and then details such as licences and custody are left out.
 
 Running balances and supplies start from the genesis, and closing balances are the stored ones. So
 they are derived independently, and a note says if they differ.
@@ -59,7 +63,8 @@ class Holdings:
         source = self._source
         balances = Counter(opening_balances(source.genesis))
         if source.missing_blocks or not source.origin:
-            # An earlier release's genesis is only rebuilt from its scenario, and may differ.
+            # Work back from the final balances. The genesis of a chain from an earlier release
+            # (without ``origin``) is only rebuilt from its scenario, and may differ.
             balances = Counter(lookup.balances(source.database))
             for row in lookup.postings(source.database):
                 balances[row.account, row.asset, row.partition] -= row.delta
@@ -84,6 +89,7 @@ class Holdings:
             end = statement.lines[-1].balance if statement.lines else statement.opening
             if end != statement.closing:
                 notes = (*source.state_notes, _MISMATCH)
+        # A party and another party's account can have the same id.
         if source.is_shadowed(name):
             notes += (
                 f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
@@ -105,6 +111,7 @@ class Holdings:
         )
 
     def _custody(self, id_: str) -> Custody[Amount] | None:
+        """The totals that a bank or an exchange keeps for investors; None for other parties."""
         state = self._source.state
         party = state.get(kinds.PARTY, id_) if state else None
         if not (state and party) or party.role == "investor":  # This saves a scan of all balances.
@@ -112,30 +119,35 @@ class Holdings:
         return next((firm for firm in custody_in(state) if firm.custodian == id_), None)
 
     def _customer_holdings(self, firm: str) -> Iterator[CustomerHolding]:
+        """Yields the holdings in all accounts whose custodian is ``firm``."""
         state = self._source.state
         assert state is not None
         parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
         accounts = state.entries(kinds.ACCOUNT)
-        kept = []
+        in_custody = []
         for (_, id_, asset), balance in state.entries(kinds.BALANCE).items():
             if custodian_of(accounts[kinds.ACCOUNT, id_], parties) == firm:
-                kept.append((id_, asset, balance))
-        for holding in self._holdings(by_partition(kept)):
-            order = state.get(kinds.FROZEN, "account", holding.account)
-            order = order or state.get(kinds.FROZEN, "party", holding.owner or "")
-            yield CustomerHolding(**asdict(holding), is_frozen=order is not None)
+                in_custody.append((id_, asset, balance))
+        for holding in self._holdings(by_partition(in_custody)):
+            freeze = state.get(kinds.FROZEN, "account", holding.account)
+            freeze = freeze or state.get(kinds.FROZEN, "party", holding.owner or "")
+            yield CustomerHolding(**asdict(holding), is_frozen=freeze is not None)
 
     def _licence(self, id_: str) -> str | None:
         """The state of an exchange's licence; None for other parties, or if it is unknown."""
         party = self._source.state.get(kinds.PARTY, id_) if self._source.state else None
+        # A VASP (virtual asset service provider) is an exchange.
         return party.licence if party and party.role == "vasp" else None
 
     def asset(self, name: str) -> Asset:
         """The supply and the holders of an asset, with a series' terms in force."""
         source, asset = self._source, self.holders(name)
+        # A currency has no series, and so no terms.
         if (series := source.assets[name]) is None:
             return asset
         state, quantity = source.state, partial(source.amount, asset=name)
+        # ``metal`` names the commodity of a token, and is empty for a bond. A vault attests how
+        # much of the commodity it has; the ledger refuses a figure below the supply.
         if series.metal:
             refused = refused_backing(stored_statements(source.database), name, quantity)
             asset = replace(asset, refused_backing=refused)
@@ -170,6 +182,7 @@ class Holdings:
         return Asset(notes, id=name, terms={}, supply=total, holders=tuple(holders))
 
     def _terms(self, series: Series) -> dict[str, Any]:
+        """A series' latest terms as plain data, from the state or else from the receipts."""
         if state := self._source.state:
             series = state.get(kinds.SERIES, series.id) or series
         terms: dict[str, Any] = msgspec.to_builtins(series)
@@ -177,7 +190,7 @@ class Holdings:
             terms["terms"] = terms.get("terms", {}) | msgspec.to_builtins(conventions(series))
         if state:
             return terms
-        # The first auction of a sukuk sets its coupon.
+        # The first auction of a sukuk (an Islamic bond) sets its coupon, in 0.0001 % a year.
         for receipt in lookup.accepted(self._source.database, ["AUCTION_ALLOT"]):
             is_own = self._source.subjects.asset_of(receipt.body) == series.id
             if is_own and "coupon_e4" in receipt.data:
@@ -194,6 +207,7 @@ class Holdings:
         return Balances(self._source.notes, height=0, holdings=tuple(holdings))
 
     def _holdings(self, balances: Mapping[tuple[str, str, str], int]) -> list[Holding]:
+        """Groups balances by (account, asset, partition) into a holding per account and asset."""
         grouped: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
         for (account, asset, partition), minor in sorted(balances.items()):
             if minor:

@@ -1,4 +1,9 @@
-"""A screen as data, and its layout as lines of text or as HTML."""
+"""Lays out a ``Screen`` as lines of text for a terminal, or as HTML for a notebook.
+
+A screen is a title and some tables, such as everything that ``chainsim show`` prints about one
+block. Widths are counted in terminal cells, of which a wide character takes two. ``one_line`` makes
+untrusted text safe to print on one line.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +16,7 @@ from chainsim.support.text.columns import column_widths
 from chainsim.support.text.foreign import one_line
 
 GAP: Final = "  "
+"""The space between two columns."""
 MIN_TEXT_WIDTH: Final = 26
 """A last column that would wrap within fewer characters gets lines of its own."""
 
@@ -42,7 +48,7 @@ class Section(NamedTuple):
 
 
 class Screen(NamedTuple):
-    """Everything that is shown about one value. Its texts may contain anything."""
+    """Everything that is shown about one value. Its texts are untrusted, and not yet escaped."""
 
     title: str
     sections: Sequence[Section]
@@ -67,9 +73,13 @@ def _table(section: Section, width: int) -> Iterator[tuple[str, Style]]:
     if section.columns:
         rows.insert(0, [one_line(name.lstrip(">")) for name in section.columns])
     widths = column_widths((row for row in rows if len(row) > 1), cell_len)
-    right = {index for index, name in enumerate(section.columns) if name.startswith(">")}
+    right_aligned = {index for index, name in enumerate(section.columns) if name.startswith(">")}
     for number, row in enumerate(rows):
-        lines = _row(row, widths, right, width) if len(row) > 1 else wrapped_cells(row[0], width)
+        lines = (
+            _row(row, widths, right_aligned, width)
+            if len(row) > 1
+            else wrapped_cells(row[0], width)
+        )
         for line in lines:
             yield line.rstrip(), "dim" if section.columns and number == 0 else ""
 
@@ -82,11 +92,13 @@ def _row(cells: list[str], widths: list[int], right: set[int], width: int) -> li
         padded.append(padding + cell if index in right else cell + padding)
     head = GAP.join(padded[:-1]) + GAP
     room = width - cell_len(head)
+    # The last cell fits, or wraps within its column, or else goes indented below the others.
     if widths[-1] <= room:
         return [head + padded[-1]]
     if room >= MIN_TEXT_WIDTH:
         first, *rest = wrapped_cells(cells[-1], room) or [""]
         return [head + first, *(" " * cell_len(head) + line for line in rest)]
+    # If even the other cells are too wide (without the trailing gap), they are wrapped too.
     lines = [head] if room >= -len(GAP) else wrapped_cells(" | ".join(cells[:-1]), width)
     indent = 3 * GAP
     return lines + [indent + line for line in wrapped_cells(cells[-1], width - len(indent))]
@@ -104,15 +116,16 @@ def wrapped_cells(text: str, width: int) -> list[str]:
 
 
 def notebook_html(screen: Screen, remedy: str) -> str:
-    """A screen without links, in a block in which Jupyter typesets no mathematics."""
+    """Renders a screen as HTML, without links. Its classes keep Jupyter from typesetting text
+    between dollar signs as mathematics."""
     html = f"<h4>{_escaped(screen.title)}</h4>"
     for section in screen.sections:
-        count = max(map(len, section.rows))
+        column_count = max(map(len, section.rows))
         sides = ["right" if name.startswith(">") else "left" for name in section.columns]
         heading = tuple(name.lstrip(">") for name in section.columns)
         html += f"<p><b>{_escaped(section.title)}</b></p><table>"
         for tag, row in (("th", heading), *(("td", row) for row in section.rows)):
-            span = count if len(row) == 1 else 1
+            span = column_count if len(row) == 1 else 1
             html += "<tr>"
             for index, cell in enumerate(row):
                 side = sides[index] if len(sides) == len(row) else "left"

@@ -1,9 +1,12 @@
-"""Tells a transaction's life, from its client's record, the run's faults, the trace and the chain.
+"""Builds a transaction's *life*: the timeline from when it was due until it was final or settled.
+
+The events come from four sources: the client's record of the request (``RequestRow``), the faults
+in the run's summary, the trace (the run's log of events), and the chain's receipts. In the trace,
+``Signed`` records a signed message, and ``Reached`` a milestone such as a new view.
 
 The trace doesn't say which requests a discarded proposal held, so only the proposals of the batch
-that was decided are told.
-
-A validator's folder has no clients' records, so there a life begins with its block.
+that was decided are shown. A validator's folder has no clients' records, so there a life begins
+with its block.
 """
 
 from __future__ import annotations
@@ -47,7 +50,9 @@ _VIEW_EVENTS: Final = {
 }
 _PROPOSALS: Final = ("pre-prepare", "proposal")
 _TRACED: Final = f'":"(?:{"|".join(("request", *_PROPOSALS, *_VIEW_EVENTS))})",'.encode()
+"""Matches the lines of the trace that a life needs, so that no others are decoded."""
 _LISTED_RETRIES: Final = 3
+"""If a request was sent again more often than this, one event sums up the retries."""
 _TIME: Final = attrgetter("at_us")
 
 
@@ -60,17 +65,20 @@ class Lives:
         self._source: Final = entries.source
 
     def transactions(self, entries: Sequence[ShownEntry]) -> list[Transaction]:
-        """Reads the trace for all entries together."""
+        """Adds the details to each entry. The trace is read for all of them together."""
         rows = list(map(self._rows, entries))
         spans = [self._span(request) for _, request in rows if request]
         records = list(traced.records(self._source.trace, _TRACED, spans)) if spans else []
         records.sort(key=_TIME)
-        held_us = [self._span(request)[1] for _, request in rows if request and request.was_held]
-        held = holds(self._source, max(held_us)) if held_us else {}
+        held_ends_us = [
+            self._span(request)[1] for _, request in rows if request and request.was_held
+        ]
+        held = holds(self._source, max(held_ends_us)) if held_ends_us else {}
         pairs = zip(entries, rows, strict=True)
         return [self._transaction(entry, *row, records, held) for entry, row in pairs]
 
     def _rows(self, entry: ShownEntry) -> tuple[ReceiptRow | None, RequestRow | None]:
+        """An entry's receipt and its client's record; either may be missing."""
         if entry.height is None:
             return None, self._entries.unordered[entry.id]
         database = self._source.database
@@ -78,7 +86,7 @@ class Lives:
         return receipt, self._entries.request(receipt)
 
     def _span(self, request: RequestRow) -> tuple[int, int]:
-        """The time during which a request's client waited."""
+        """The start and the end of the time during which a request's client waited."""
         start_us = request.due_us if request.due_us is not None else request.sent_us or 0
         if request.wait_us is None and self._source.summary:
             return start_us, self._source.summary.virtual_time_us
@@ -92,6 +100,8 @@ class Lives:
         records: list[Record],
         held: dict[RequestRow, str],
     ) -> Transaction:
+        """Adds the life, the postings and the notes to one entry. ``records`` are sorted by time,
+        and ``held`` says what each request that was held back had waited for."""
         source, fields = self._source, msgspec.structs.asdict(entry)
         notes = source.notes
         events: list[Event] = []
@@ -107,6 +117,7 @@ class Lives:
                 fields["held"] = held.get(request, "")
             events += self._at_client(request, records)
             events += self._view_changes(records)
+            # ``present`` is set while the run is still going on.
             if source.present:
                 notes += ("Faults, retries and view changes are shown only after the run.",)
             elif not source.trace.is_file():
@@ -123,6 +134,8 @@ class Lives:
                 Posting(row.account, row.partition, source.amount(row.delta, row.asset))
                 for row in rows
             )
+            # A payment from a replayed log has another id on the ledger if its reference is no
+            # valid id, so both are listed.
             # The ledger knows a log's row by another id if its reference is no valid one.
             steps = (stage.receipt for stage in self._entries.outcomes.stages(receipt))
             logged = map(self._entries.log_reference, steps)
@@ -134,17 +147,19 @@ class Lives:
         return Transaction(notes, **fields, life=tuple(events))
 
     def _at_client(self, request: RequestRow, records: list[Record]) -> Iterator[Event]:
+        """Yields the client's events: due, sent, sent again and final."""
         is_held_up = request.was_held or request.client_down_us or request.window_us
         if request.sent_us is None or is_held_up:
             yield Event(request.due_us, "due", "due")
         if request.sent_us is None:
             return
         yield Event(request.sent_us, "sent", f"sent by {shown_node(request.client)}")
-        own = "request", request.client, request.number
+        this_request = "request", request.client, request.number
         sendings = {
             record.at_us
             for record in records
-            if isinstance(record, Signed) and (record.type, record.node, record.sequence) == own
+            if isinstance(record, Signed)
+            and (record.type, record.node, record.sequence) == this_request
         }
         # The first record is of the first sending, which may follow ``sent_us`` after an fsync.
         retries = sorted(sendings)[1:]
@@ -158,7 +173,9 @@ class Lives:
             yield Event(request.final_us, "final", f"final: its client has the code {request.code}")
 
     def _view_changes(self, records: list[Record]) -> Iterator[Event]:
+        """Yields the view changes in ``records``, each once and not for every validator."""
         has_rounds = bool(self._source.protocol and self._source.protocol.rounds)
+        # (event, view, height if each block has its own rounds) -> node -> its first time
         groups: dict[tuple[str, int, int], dict[str, int]] = defaultdict(dict)
         for record in records:
             # Round 0 follows every block, and replaces no leader.
@@ -176,6 +193,7 @@ class Lives:
                 yield Event(last_us, "view-change-joined", text)
 
     def _faults(self, start_us: int, end_us: int) -> Iterator[Event]:
+        """Yields the faults and the periods of impaired service that overlap a span of time."""
         if not (summary := self._source.summary):
             return
         for fault in summary.effective_faults:
@@ -191,6 +209,8 @@ class Lives:
                 yield Event(period.from_us, "outage", text)
 
     def _proposals(self, height: int, request: RequestRow, records: list[Record]) -> list[Event]:
+        """The proposals of the batch in a block: one for each view in the trace, or else one whose
+        time is inferred."""
         header, protocol = self._source.headers[height], self._source.protocol
         digest = bytes.fromhex(header.batch_digest)
         by_view: dict[int, Event] = {}
@@ -207,13 +227,15 @@ class Lives:
             if self._source.is_collected or not request.sent_us < at_us < request.executed_us:
                 return []
         # The leader of a later view of PBFT may only have repeated another one's proposal.
+        # ``specified`` marks PBFT, of which chainsim has a second, independent specification.
         is_first = not (header.view and protocol and protocol.specified)
         proposer = self._blocks.proposer(header) if is_first else None
         text = f"proposed by {proposer}" if proposer else "proposed"
         return [Event(at_us, "proposed", text)]
 
     def _namesakes(self, receipt: ReceiptRow) -> Iterator[str]:
-        """A queued payment's default id looks like a request's name, but is counted separately."""
+        """Yields a warning if a different queued payment has this request's name as its id. A
+        payment's default id looks like a request's name, but is counted separately."""
         name = id_of(receipt)
         payment = self._entries.outcomes.payment(name)
         if payment and payment.order != receipt.order:
@@ -223,6 +245,8 @@ class Lives:
             )
 
     def _on_chain(self, receipt: ReceiptRow) -> Iterator[Event]:
+        """Yields the events on the chain: the opening of the transaction's payment or trade, its
+        own block, and each later receipt that concerns it."""
         source, outcomes, height = self._source, self._entries.outcomes, receipt.height
         opener = outcomes.opener(receipt)
         if opener.order < receipt.order:
@@ -231,17 +255,19 @@ class Lives:
         at_us = source.executed_us(height)
         own, *later = outcomes.stages(receipt)
         text = f"committed in block {height}"
-        waits = own.outcome == "waiting" and not (later and later[0].receipt.height == height)
-        if waits and receipt.type in QUEUEING:
+        is_left_waiting = own.outcome == "waiting" and not (
+            later and later[0].receipt.height == height
+        )
+        if is_left_waiting and receipt.type in QUEUEING:
             text += ", and left in the queue: it could not be paid yet"
         yield Event(at_us, "committed", text, f"block {height}")
         for stage in later:
             then_us = source.executed_us(stage.receipt.height)
             if at_us is not None and then_us is not None:  # a proposer's clock may be behind
                 at_us = then_us = max(at_us, then_us)
-            yield Event(then_us, stage.outcome, self._told(stage), id_of(stage.receipt))
+            yield Event(then_us, stage.outcome, self._stage_text(stage), id_of(stage.receipt))
 
-    def _told(self, stage: Stage) -> str:
+    def _stage_text(self, stage: Stage) -> str:
         where = f"in block {stage.receipt.height} (see {id_of(stage.receipt)})"
         amount = self._source.subjects.units.text(*stage.amount) if stage.amount else ""
         if stage.outcome not in ("waiting", "unknown"):

@@ -1,7 +1,13 @@
 """Follows queued payments, trades, bids and orders through later receipts to their end.
 
-The code OK only says that the ledger accepted a transaction. This reads receipts, and not a run's
-table of settlements, because validators' folders and the first releases have no such table.
+The code OK only says that the ledger accepted a transaction: a bid, for example, is allotted and
+settled in later blocks. This module reads receipts, and not a run's table of settlements, because
+validators' folders and the first releases have no such table.
+
+``step_of(type)`` gives the *kind* of business that a type of receipt belongs to, and its *effect*
+on it, such as "opens" or "cancels". A *trade* is a delivery versus payment (DvP). An *order* is an
+investor's subscription to an offer, whereas an *official order* is an authority's, such as a
+freeze. The attribute ``receipt.order`` is the receipt's place in the order of execution.
 """
 
 from __future__ import annotations
@@ -27,6 +33,7 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Posting
 
 _OVERRULING: Final = tx.types_with("cancels trades")
+"""The types of transaction that can cancel others' trades: official orders and redemptions."""
 
 
 class Stage(NamedTuple):
@@ -39,7 +46,7 @@ class Stage(NamedTuple):
     code: str = ""
     """The reason why an allotment lapsed."""
     detail: str = ""
-    """The ledger's detail of that reason, if it is a limit on holders."""
+    """The ledger's details on ``code``, if the reason is a limit on holders."""
 
 
 def deal_of(receipt: ReceiptRow) -> tuple[str, str]:
@@ -53,10 +60,12 @@ class Outcomes:
     def __init__(self, source: Source) -> None:
         self._source: Final = source
         self._fills: Final[dict[tuple[int, int], dict[str, SettledDeal]]] = {}
+        """A cache: (height, position) of an offer's settlement -> ordering account -> its sale."""
 
     @cached_property
     def _deals(self) -> dict[tuple[str, str], list[ReceiptRow]]:
-        """The receipts that can decide the outcome of an earlier one, and trades' proposals."""
+        """The receipts that can decide the outcome of an earlier transaction, and the proposals of
+        trades, grouped by ``deal_of``."""
         types = set(types_of("payment", "trade", "auction", "bid", "offer"))
         types -= set(types_of("payment", "bid", effect="opens"))
         steps = defaultdict(list)
@@ -66,7 +75,7 @@ class Outcomes:
 
     @cached_property
     def _payments(self) -> dict[str, ReceiptRow]:
-        """The receipts that queued payments. They are many, and outcomes don't need them."""
+        """Payment id -> the receipt that queued it. These are many, so ``_deals`` omits them."""
         receipts = lookup.accepted(self._source.database, types_of("payment", effect="opens"))
         return {receipt.data["payment"]: receipt for receipt in receipts}
 
@@ -77,7 +86,8 @@ class Outcomes:
         return [receipt for receipt in receipts if {"dvp", "offer"} & receipt.data.keys()]
 
     def opener(self, receipt: ReceiptRow) -> ReceiptRow:
-        """The first receipt of the queued payment or the trade of ``receipt``; else that itself."""
+        """The first receipt of the queued payment or the trade to which ``receipt`` belongs. For
+        any other business, it is ``receipt`` itself."""
         kind, id_ = deal_of(receipt)
         if receipt.code != OK or kind not in ("payment", "trade"):
             return receipt
@@ -113,7 +123,9 @@ class Outcomes:
         """The minor units and the series that a bid was allotted, or for which an order settled."""
         own, end = stages[0].receipt, stages[-1].receipt
         if step_of(own.type).kind != "order" or stages[-1].outcome != "settled":
-            allotting = (each for each in stages if step_of(each.receipt.type).effect == "allots")
+            allotting = (
+                stage for stage in stages if step_of(stage.receipt.type).effect == "allots"
+            )
             return next((stage.amount for stage in allotting), None)
         if (place := (end.height, end.position)) not in self._fills:
             rows = lookup.postings(self._source.database, height=end.height, position=end.position)
@@ -123,27 +135,35 @@ class Outcomes:
         return sale.quantity or 0, sale.asset
 
     def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
+        """The later receipts of the same payment, trade, auction or offer."""
         return [other for other in self._deals[deal_of(receipt)] if other.order > receipt.order]
 
     def _payment_or_trade(self, receipt: ReceiptRow) -> Iterator[Stage]:
+        """Yields the later stages of a queued payment or a trade."""
         last = receipt
         for last in self._later(receipt):
             yield Stage(last, ENDINGS.get(step_of(last.type).effect, "waiting"))
         if step_of(last.type).effect in ENDINGS or step_of(last.type).kind != "trade":
             return
+        # The trade has no end of its own, but an official order may have cancelled it.
         for order in self._overruling:
             if order.order > last.order and self._cancels(order, last):
                 yield Stage(order, "cancelled")
                 return
 
     def _cancels(self, order: ReceiptRow, step: ReceiptRow) -> bool:
-        """Whether an order or a redemption cancelled the trade whose last step is ``step``. Its
-        stored receipt names only the last of the trades that it cancelled."""
+        """Whether an official order or a redemption cancelled the trade whose last step is
+        ``step``.
+
+        The stored receipt names only the last of the trades that it cancelled, so the others are
+        inferred.
+        """
         named, trade = order.data.get("dvp"), self.opener(step).body
         if named == deal_of(step)[1]:
             return True
         if named is None or not isinstance(trade, tx.DvpPropose):
             return False
+        # A trade's assets are reserved once it has been accepted.
         is_reserved = isinstance(step.body, tx.DvpAccept)
         if step_of(order.type).kind == "redemption":
             return not is_reserved and order.data["series"] == trade.delivery.amount.asset
@@ -157,13 +177,16 @@ class Outcomes:
         )
 
     def _bid(self, bid: ReceiptRow) -> Iterator[Stage]:
+        """Yields the later stages of a bid in an auction."""
         from nodes.ledger.issuance.auction_report import bid_result
 
         number = int(bid.data.get("number", 0))  # a sealed bid gets one when it is revealed
         series = self._source.subjects.asset_of(bid.body)
         for later in self._later(bid):
+            # The result is an amount, the code of a lapse, or None if the bid got nothing.
             result = bid_result(later.data, number)
             step = step_of(later.type)
+            # A later step of the kind "bid" reveals a sealed bid, perhaps this one.
             if step.kind == "bid":
                 if (later.sender, later.data["reference"]) == (bid.sender, bid.data["reference"]):
                     number = int(later.data["number"])
@@ -182,8 +205,10 @@ class Outcomes:
                 yield Stage(later, "settled", (result, currency))
 
     def _order(self, order: ReceiptRow) -> Iterator[Stage]:
-        """An order in an offer ends with the receipt that takes or releases what it reserved."""
+        """Yields the last stage of an order in an offer, if it has ended. It ends with the receipt
+        that takes or releases what it reserved."""
         account = deals.orderer(order.body)
+        # The order's last posting adds to the reserved part of the account.
         *_, reserved = self._postings(order, account)
         unfilled: Outcome = "unfilled"
         candidates = [*self._later(order), *self._overruling]
@@ -192,7 +217,8 @@ class Outcomes:
             if isinstance(later.body, tx.OfferClose) and later.body.cancel:
                 unfilled = "cancelled"
             elif step_of(later.type).kind != "offer":
-                # Orders are withdrawn by offer id, and the stored receipt names the last.
+                # An official order or a redemption may have withdrawn this order. It withdraws
+                # orders in the sequence of their offers' ids, and its receipt names the last.
                 is_reached = later.data.get("offer", "") >= deal_of(order)[1]
                 if (
                     later.order > order.order
@@ -202,6 +228,7 @@ class Outcomes:
                     yield Stage(later, "cancelled")
                     return
             elif any(posting.partition == "reserved" for posting in postings):
+                # The offer's settlement took whatever it did not release.
                 given = reserved.delta - sum(_released(postings))
                 if code := lapse_codes(later.data.items()).get(account):
                     yield _lapse(later, code, account)
@@ -218,7 +245,8 @@ class Outcomes:
 
 
 def _lapse(settlement: ReceiptRow, code: str, name: str) -> Stage:
-    """The lapse of the bid or order that has this name in ``limit_lapses``."""
+    """The stage of an allotment that lapsed at its settlement. ``name`` is the bid's number or the
+    order's account."""
     at_limit = limit_lapses(settlement.data.items()).get(name)
     return Stage(settlement, "lapsed", code=code, detail=at_limit.detail if at_limit else "")
 

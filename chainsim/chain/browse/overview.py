@@ -1,4 +1,8 @@
-"""Words a list of blocks. That of the whole chain also suggests what to open next."""
+"""Lays out a list of blocks as a table, with a row for each change of leader or of validators.
+
+This is the first screen of ``chainsim show``. If the list covers the whole chain, the screen also
+suggests what to open next. A ``link`` is a cell that names another screen.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +25,14 @@ def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | 
     source = entries.source
     changes = _changes(value, entries, reader)
     groups = _folded(value, changes)
-    kept = _selection(groups, changes, limit)
+    shown_indexes = _selection(groups, changes, limit)
     rows: list[TableRow] = []
     dates = Dates(source, rows)
     omitted, next_index = len(value), 0
-    for index in kept:
+    for index in shown_indexes:
         group = groups[index]
         first, last = group[0], group[-1]
+        # One row stands for the groups that are skipped before this one.
         if index > next_index:
             span = f"{groups[next_index][0].height}-{groups[index - 1][-1].height}"
             rows.append((link(span, "blocks")._replace(text=f"... blocks {span}"),))
@@ -47,6 +52,7 @@ def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | 
         Section("", rows, (">block", ">time", "hash", ">txs", "first transaction"), omitted)
     ]
     total = sum(block.transaction_count for block in value)
+    # The list is of the whole chain, and there are transactions.
     if len(value) == len(source.headers) and entries.all:
         if source.summary and (final := source.summary.transactions.final) != total:
             sections.append(Section("", [(_count_note(final, entries),)]))
@@ -63,6 +69,7 @@ def _count_note(final: int, entries: Entries) -> str:
         f"The run's summary counts {plural(final, 'final transaction')}: those whose user had a "
         "result by the end. This list counts everything in the stored blocks"
     )
+    # A probe is an empty transaction (NOOP), which is marked by a special expiry height.
     noops = (row.transaction for row in lookup.receipts(entries.source.database, type="NOOP"))
     if probes := sum(noop.expiry_height == PROBE_EXPIRY for noop in noops if noop):
         purpose = "a NOOP that a sale or a change of validators needs"
@@ -106,15 +113,16 @@ def _selection(
     if limit is None or len(groups) <= limit:
         return list(range(len(groups)))
     quarter = max(1, limit // 4)
-    kept = {*range(quarter), *range(len(groups) - quarter, len(groups))}
+    shown = {*range(quarter), *range(len(groups) - quarter, len(groups))}
     changed = [index for index, group in enumerate(groups) if index and group[0].height in changes]
     for index in changed[:quarter]:
-        kept |= {index - 1, index}
+        shown |= {index - 1, index}
     # A single block takes no more room than the row that would say that it is left out.
-    return sorted(kept | {index + 1 for index in kept if index + 2 in kept})
+    return sorted(shown | {index + 1 for index in shown if index + 2 in shown})
 
 
 def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
+    """Yields the rows of "Open next": a link, and what it leads to."""
     source = entries.source
     if value.blocks:
         fullest = max(value, key=lambda block: block.transaction_count)

@@ -1,4 +1,10 @@
-"""The programme of issuance, as a function of a live or a stored ledger's state alone."""
+"""Sums up the *programme*: everything that has been issued on a ledger, and who holds it.
+
+Each *series* (a bill, a bond, a sukuk or a commodity) is a token. A cap in USD may limit their
+total. The programme also lists the exchanges (role ``vasp``), and what banks and exchanges keep in
+custody for investors. It is computed from a ledger's state, so it works for a live run and for a
+stored chain.
+"""
 
 from __future__ import annotations
 
@@ -104,9 +110,12 @@ class _Sums:
     def __init__(self) -> None:
         self.owners: set[str] = set()
         self.by_country: dict[str, int] = defaultdict(int)
+        """The amount held, by the country of its owners."""
         self.cap_cents = 0
+        """The series' use of the cap, in US cents."""
         self.trades = 0
         self.paid: Counter[str] = Counter()
+        """The cash paid in trades, by currency."""
 
 
 def programme_of(
@@ -143,6 +152,7 @@ def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
     """The holdings that each exchange and bank keeps for investors."""
     parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
     accounts = {account.id: account for account in state.entries(kinds.ACCOUNT).values()}
+    # A balance's key is (kind, account, asset).
     balances = ((key[1], key[2], held.total) for key, held in state.entries(kinds.BALANCE).items())
     return custody_of(parties, accounts, balances, partial(_amount, state))
 
@@ -156,6 +166,7 @@ def _sums(state: LedgerState) -> dict[str, _Sums]:
             sums.owners.add(owner.id)
             sums.by_country[owner.country] += balance.total
             sums.cap_cents += balance.locked_cents
+    # DVP stands for delivery versus payment: a trade.
     for trade in state.entries(kinds.DVP).values():
         # An exchange of two currencies is a trade without a series.
         if trade.status == "SETTLED" and (sums := by_series.get(trade.series)):
@@ -201,6 +212,7 @@ def _token(
 
 def class_of(series: Series) -> str:
     """``bill``, ``bond``, ``sukuk`` or ``commodity``."""
+    # MTB is a Market Treasury Bill, and PIB a Pakistan Investment Bond.
     return {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
 
 

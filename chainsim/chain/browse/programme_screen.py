@@ -1,4 +1,9 @@
-"""Words the programme. It needs no chain, so the report and the test kit use it too."""
+"""Lays out the *programme* as tables: the issued tokens, the cap on issuance, and who holds what.
+
+It needs no stored chain, so the report and the test kit use it too. ``cut`` shortens a list to a
+limit, and returns the rest's length as well. In a ``Section``, a column whose name begins with ">"
+is right-aligned. An amount has a ``major`` form (as in dollars) and a ``minor`` one (cents).
+"""
 
 from __future__ import annotations
 
@@ -54,12 +59,12 @@ def warning_sections(tokens: Sequence[Token]) -> list[Section]:
 def limit_sections(
     limits: Sequence[HolderLimit[Amount]], units: Mapping[str, str], max_rows: int | None
 ) -> list[Section]:
-    """The table of some limits on holders, and the reasons for any excess; without empty sections.
-    ``units`` are by series."""
+    """The table of some limits on holders, and the reasons for any that are exceeded. Empty
+    sections are left out. ``units`` maps each series to its unit."""
     exceeded = [limit for limit in limits if limit.is_above]
-    first = {limit.series for limit in exceeded}
+    exceeding_series = {limit.series for limit in exceeded}
     rows: list[TableRow] = []
-    for limit in sorted(limits, key=lambda limit: limit.series not in first):
+    for limit in sorted(limits, key=lambda limit: limit.series not in exceeding_series):
         token = link(limit.series, "asset")
         rows += ((token, *row) for row in _limit_rows(limit, units[limit.series]))
     shown, omitted = cut(rows, max_rows)
@@ -71,6 +76,7 @@ def limit_sections(
 
 
 def _limit_rows(limit: HolderLimit[Amount], unit: str) -> Iterator[TableRow]:
+    """Yields the row (label, use, headroom) of a limit, and any rows that break its use down."""
     label, headroom = LABELS[limit.name], "-"
     if limit.investor:
         label += f" ({limit.investor})"
@@ -90,7 +96,9 @@ def _limit_rows(limit: HolderLimit[Amount], unit: str) -> Iterator[TableRow]:
 def custody_section(
     custody: Sequence[Custody[Amount]], units: Mapping[str, str], limit: int | None
 ) -> Section:
-    """A row for each custodian and asset, the stranded ones first. ``units`` are by series."""
+    """A table with a row for each custodian and asset. Custodians whose customers are *stranded*,
+    because the firm's licence is out of force, come first. ``units`` maps each series to its
+    unit."""
     rows: list[TableRow] = []
     for firm in sorted(custody, key=lambda firm: not firm.is_stranded):
         head: TableRow = firm.custodian, firm.licence or "-", f"{firm.customers:,}"
@@ -120,7 +128,8 @@ def _cap(value: Programme) -> str:
 
 
 def abroad(tokens: Sequence[Token]) -> str:
-    """The share held abroad of some tokens that have the same unit."""
+    """Formats the share of some tokens that is held abroad; they must have the same unit. It is a
+    lower bound if some holders' countries are unknown."""
     outstanding = sum(token.outstanding.minor for token in tokens)
     foreign = unknown = 0
     for token in tokens:

@@ -1,4 +1,10 @@
-"""The reader of a stored chain, which the terminal, Python and the report share."""
+"""``Chain``, the public class for looking things up in a stored chain.
+
+The terminal, the Python API and the HTML report all use it. Each method resolves a name, and
+returns a typed value that can print itself as tables (a ``Screen``). A transaction's *life* is its
+timeline, from when it was sent until it was final. ``GivesHints`` suggests the nearest name for a
+mistyped attribute.
+"""
 
 from __future__ import annotations
 
@@ -95,17 +101,18 @@ class Chain(GivesHints):
         - ``accounts``, ``parties`` or ``assets``: all of them.
         """
         with self._source.reading():
-            found, others = self._search.find(str(name))
+            found, other_meanings = self._search.find(str(name))
         if isinstance(found, values.ShownEntry):
             [found] = self._with_lives([found])
-        if others:
-            names = " or ".join(f'"{other}"' for other in others)
+        if other_meanings:
+            names = " or ".join(f'"{other}"' for other in other_meanings)
             found = replace(
                 found, notes=(*found.notes, f"This name is ambiguous; also see {names}.")
             )
         return self._drawn(found)
 
     def _one(self, name: str, kind: str, expected: type[F]) -> F:
+        """Resolves a name to exactly one value of the ``expected`` type, or raises ``NotFound``."""
         with self._source.reading():
             found, _ = self._search.find(name, kind)
         if not isinstance(found, expected):
@@ -116,12 +123,14 @@ class Chain(GivesHints):
         transactions = []
         with self._source.reading():
             for transaction in self._lives.transactions(entries):
-                # A life is read from its own part of the trace, which may begin after the view.
+                # A life reads only its own span of the trace. So it can mistake a validator's
+                # late entry into a view for the view's beginning; such events are dropped.
                 life = tuple(filterfalse(self._blocks.is_late_entry, transaction.life))
                 transactions.append(self._drawn(replace(transaction, life=life)))
         return transactions
 
     def _drawn(self, value: S) -> S:
+        """Gives a value the function with which it prints itself."""
         value.draw_with(self._screen)
         return value
 

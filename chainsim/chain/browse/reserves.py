@@ -1,4 +1,9 @@
-"""Reads how far a commodity is backed, and words what a page must say beside a token."""
+"""Works out how far a commodity token is backed by its vault, and describes any shortfall.
+
+A vault reports its stock to the ledger in *statements*; the ledger keeps the last accepted one as
+its *attestation*. The *backing* compares that stock with the tokens outstanding. Quantities are in
+minor units, which the ``amount`` parameters turn into an ``Amount``. "ppm" is parts per million.
+"""
 
 from __future__ import annotations
 
@@ -37,21 +42,23 @@ def recorded_backing(
 def refused_backing(
     statements: Iterable[StockStatement], series: str, amount: Callable[[int], Amount]
 ) -> Backing[Amount] | None:
-    """The backing by the vault's last statement, if the ledger refused that as too small. The
-    ledger's state has no trace of such a statement."""
-    own = [statement for statement in statements if statement.series == series]
-    if not own or own[-1].refused_for is None:
+    """The backing according to the vault's last statement, if the ledger refused that statement
+    because the stock was too small. The ledger's state has no trace of such a statement."""
+    of_series = [statement for statement in statements if statement.series == series]
+    # ``refused_for`` is the quantity outstanding that the stock failed to cover.
+    if not of_series or of_series[-1].refused_for is None:
         return None
-    return backing_of(own[-1].stock, own[-1].refused_for, amount)
+    return backing_of(of_series[-1].stock, of_series[-1].refused_for, amount)
 
 
 def overdrawn_quantity(statements: Iterable[StockStatement], series: str, redeemed: int) -> int:
-    """By how much the total ``redeemed`` exceeds what the vault had by its last count. The
-    ledger's state shows only an empty vault then."""
-    own = [statement for statement in statements if statement.series == series]
-    if not own or own[-1].redeemed is None:
+    """The quantity that holders redeemed beyond the vault's stock at its last count. ``redeemed``
+    is the total so far. In that case, the ledger's state shows only an empty vault."""
+    of_series = [statement for statement in statements if statement.series == series]
+    if not of_series or of_series[-1].redeemed is None:
         return 0
-    return max(0, redeemed - own[-1].redeemed - own[-1].stock)
+    # A statement's ``redeemed`` is the total that had been redeemed at the time of its count.
+    return max(0, redeemed - of_series[-1].redeemed - of_series[-1].stock)
 
 
 def shortfall_text(backing: Backing[Amount] | None, unit: str) -> str:
@@ -63,7 +70,7 @@ def shortfall_text(backing: Backing[Amount] | None, unit: str) -> str:
 
 
 def refusal_text(backing: Backing[Amount] | None, unit: str) -> str:
-    """A clause on the value of ``refused_backing``; empty without one."""
+    """Describes a result of ``refused_backing`` in a clause; "" for None."""
     if backing is None:
         return ""
     stated = f"{backing.stock.major:,f} of {backing.outstanding.major:,f} {unit}"

@@ -1,4 +1,9 @@
-"""Words the orders and licences that bind an account without showing in its balances."""
+"""Describes the restrictions on an account that its balances don't show, for its screen.
+
+These are an authority's *orders* (a freeze of a whole party or account, or a *bar* that shuts a
+party out of the market), an unverified identity, the licence of an exchange (role ``vasp``), and a
+pause of the whole ledger.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,8 @@ from nodes.ledger.store import kinds
 
 
 class _Order(NamedTuple):
-    """A freeze of a whole party or account or, without an authority, the bar of a party."""
+    """An order that freezes a whole party or account. If ``authority`` is empty, it bars the
+    party."""
 
     party: str
     account: str = ""
@@ -33,6 +39,7 @@ class Restrictions:
     def of(self, owner: str, accounts: Collection[str]) -> Iterator[str]:
         """Yields a sentence for each restriction on these accounts of one owner."""
         state = self._source.state
+        # Without the ledger's final state, only the blocks' receipts tell which orders stand.
         for order in _in_force(state, owner, accounts) if state else self._receipts:
             if order.party == owner or order.account in accounts:
                 yield self._sentence(order)
@@ -41,6 +48,7 @@ class Restrictions:
         if (party := state.get(kinds.PARTY, owner)) and not party.verified:
             yield f"The identity of {owner} is not verified."
         records = (state.get(kinds.ACCOUNT, account) for account in accounts)
+        # The owner's licence is always shown, and a custodian's only if it isn't in good order.
         for id_ in sorted({owner, *(account.custodian for account in records if account)}):
             firm = state.get(kinds.PARTY, id_)
             if firm and firm.role == "vasp" and (id_ == owner or firm.licence != "LICENSED"):
@@ -59,11 +67,12 @@ class Restrictions:
 
     @cached_property
     def _receipts(self) -> dict[_Order, ReceiptRow]:
-        """The orders that the stored blocks impose and don't lift."""
+        """Maps each order that the stored blocks impose, and don't lift, to its receipt."""
         types = ("FREEZE", "UNFREEZE", "PARTY_BAR", "PARTY_READMIT")
         standing: dict[_Order, ReceiptRow] = {}
         for receipt in lookup.accepted(self._source.database, types):
             match body := receipt.body:
+                # A freeze of a certain amount shows in the balances, so it is left out here.
                 case tx.FreezeOrder(amount=None):
                     standing[_Order(body.party, body.account, receipt.sender, body.order)] = receipt
                 case tx.UnfreezeOrder(amount=None):
@@ -76,6 +85,7 @@ class Restrictions:
 
 
 def _in_force(state: LedgerState, owner: str, accounts: Collection[str]) -> Iterator[_Order]:
+    """Yields the orders that the ledger's state has against an owner and its accounts."""
     if state.get(kinds.BARRED, owner) is not None:
         yield _Order(owner)
     if freeze := state.get(kinds.FROZEN, "party", owner):

@@ -1,4 +1,10 @@
-"""Words each value as a screen, for the terminal, notebooks and the report."""
+"""Turns a block, a transaction, an account or an asset into a ``Screen``: a title and some tables.
+
+The terminal, notebooks and the report all show these screens. ``limit`` is the maximum number of
+rows in a table, and ``cut`` returns the rows to show and the number omitted. ``facts`` makes a
+table of (label, value) pairs, without the empty values. A column whose name begins with ">" is
+right-aligned, and a ``Link`` names another screen.
+"""
 
 from __future__ import annotations
 
@@ -74,6 +80,7 @@ def _block(block: values.Block, source: Source, limit: int | None) -> Screen:
     if block.signers:
         count = f"{len(block.signers)} of {len(block.validators) or 'the'} validators"
         signers = f"{', '.join(block.signers)} ({count})"
+    # An empty block carries its parent's time, so the time of its proposal is shown.
     time_us = block.time_us if block.transactions else block.proposed_us
     header: list[tuple[str, Cell]] = [
         ("time", "" if time_us is None else when(source, time_us)),
@@ -132,25 +139,28 @@ def _account_link(account: str, source: Source) -> Link:
 
 
 def _waited(value: values.Transaction) -> str:
+    """Says how long a transaction's client waited, and what took the longest."""
     if value.wait_us is None:
         return ""
     is_final = any(event.kind == "final" for event in value.life)
     text = f"{seconds(value.wait_us)} {'for its' if is_final else 'without a'} result"
     if value.waits_us:
-        part = max(value.waits_us, key=value.waits_us.__getitem__)
+        longest_part = max(value.waits_us, key=value.waits_us.__getitem__)
         # If the run saw no proposal, it counts the time in the pool as that of consensus.
-        is_joint = part == "consensus" and "pool" not in value.waits_us
-        cause = "to be proposed and agreed on" if is_joint else WAITS[part]
-        if part == "held" and value.held:
+        is_joint = longest_part == "consensus" and "pool" not in value.waits_us
+        cause = "to be proposed and agreed on" if is_joint else WAITS[longest_part]
+        if longest_part == "held" and value.held:
             cause = value.held
-        text += f", of which {seconds(value.waits_us[part])} {cause}"
+        text += f", of which {seconds(value.waits_us[longest_part])} {cause}"
     return text
 
 
 def _life(value: values.Transaction, source: Source, limit: int | None) -> Section:
+    """The table of a transaction's timeline, which is called its life."""
     # A long outage has many faults and view changes; the transaction's own steps always stay.
-    own = ("due", "sent", "proposed", "final")
-    others = [event for event in value.life if not event.see and event.kind not in own]
+    own_kinds = ("due", "sent", "proposed", "final")
+    # Events that link to a block or a receipt (``see``) are the transaction's own too.
+    others = [event for event in value.life if not event.see and event.kind not in own_kinds]
     omitted = set(others) - set(others[:limit])
     rows: list[TableRow] = []
     dates = Dates(source, rows)
@@ -203,7 +213,7 @@ def _holding_periods(value: values.Account, source: Source, limit: int | None) -
 
 def _customer_holdings(value: values.Account, source: Source, limit: int | None) -> Section:
     shown, omitted = cut(value.customer_holdings, limit)
-    rows = [_holding_row(each, source, is_frozen=each.is_frozen) for each in shown]
+    rows = [_holding_row(holding, source, is_frozen=holding.is_frozen) for holding in shown]
     return Section("Customers' accounts", rows, ("account", ">balance", "asset"), omitted)
 
 
@@ -226,13 +236,14 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
 
 
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
+    """Yields (label, value) for the terms of a series; nothing for a currency."""
     if not (terms := asset.terms):
         return
     if asset.is_halted:
         yield "halted", "an authority has stopped its transfers, trades and issues"
     if asset.reserves is not None:
-        basis = f"last count, less later redemptions; recorded on {asset.attested}"
-        yield "reserves", f"{money(source, asset.reserves)} ({basis})"
+        origin = f"last count, less later redemptions; recorded on {asset.attested}"
+        yield "reserves", f"{money(source, asset.reserves)} ({origin})"
     series_unit = source.subjects.units.series.get(asset.id, "")
     yield "shortfall", shortfall_text(asset.backing, series_unit)
     if asset.overdrawn:
@@ -240,6 +251,7 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
         yield "overdrawn", f"the ledger allowed {excess} more to be redeemed than the vault had"
     yield "warning", refusal_text(asset.refused_backing, series_unit)
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
+    # The field ``metal`` names any commodity, and is empty for a bond.
     is_metal = commodity_unit(terms["metal"], None) == OUNCES
     yield "metal" if is_metal else "commodity", terms["metal"]
     yield "issuer", _account_link(terms["issuer_account"], source)
@@ -260,8 +272,10 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
 
 
 def _holder_rules(series: str, rules: dict[str, Any], source: Source) -> Iterator[tuple[str, Cell]]:
+    """Yields (label, value) for the rules on who may hold and transfer a series."""
     text = source.subjects.units.text
     yield "countries", ", ".join(rules["countries"])
+    # A topic is a claim that a holder must have, such as "accredited".
     yield "holders need", ", ".join(rules["topics"])
     if limit := rules["max_balance"]:
         yield "holding limit", f"{text(limit, series)} for each holder"
@@ -290,14 +304,19 @@ def _rates(terms: dict[str, Any]) -> Iterator[tuple[str, Cell]]:
         yield f"coupon {fixing['number']}", f"reference rate {_percent(fixing['rate_e4'])}"
     if tax := terms.get("tax"):
         rates = [_percent(tax["rate_e4"])]
-        rates += (f"{_percent(own['rate_e4'])} in {own['country']}" for own in tax["countries"])
         rates += (
-            f"{_percent(own['rate_e4'])} for {own['party']}" for own in tax.get("holders", ())
+            f"{_percent(special['rate_e4'])} in {special['country']}"
+            for special in tax["countries"]
+        )
+        rates += (
+            f"{_percent(special['rate_e4'])} for {special['party']}"
+            for special in tax.get("holders", ())
         )
         yield "tax", ", ".join(rates)
 
 
 def _percent(rate_e4: int) -> str:
+    """Formats a rate that is given in ten-thousandths of a percent: 125000 is "12.5 %"."""
     return f"{Decimal(rate_e4).scaleb(-4).normalize():f} %"
 
 

@@ -1,11 +1,13 @@
-"""Finds what a user's name for something on a chain stands for.
+"""Resolves the name in ``chainsim show FOLDER NAME`` to a block, a transaction, an account or a
+list.
 
-Case doesn't matter. A first or last word such as ``block`` restricts the kind. Without one, a name
-may have several meanings: the first is opened, and the caller is told the others.
+Case doesn't matter. A name may have several meanings: the first is opened, and the caller is told
+the others. A first or last word such as ``block``, ``tx``, ``reference``, ``hash``, ``account``,
+``party``, ``asset`` or ``list`` chooses one meaning.
 
-The words ``block``, ``tx``, ``reference``, ``hash``, ``account``, ``party``, ``asset`` and ``list``
-choose a meaning. A reference, or a name that the genesis lacks, never hides a block, a list or a
-name of the genesis.
+A *reference* is a text that a sender attached to its transaction. Neither a reference nor a name
+that was created after the genesis ever hides a block, a list or a name of the genesis. Each finder,
+such as ``_height`` or ``_hash``, tries one meaning, and returns None if the name doesn't have it.
 """
 
 from __future__ import annotations
@@ -51,8 +53,10 @@ _KINDS: Final = {
     **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
     "hash": "hash",
 }
+"""Maps each word that a user may put before or after a name to the kind of thing it selects."""
 _RANKS: Final = {"later-asset": 1, "later-account": 2, "reference": 3, "hash": 4}
-"""The meanings that yield to all others, because senders choose references and later names."""
+"""The order of a name's meanings; the lowest wins, and all others have rank 0. These rank behind
+because senders choose references, and the names that are created after the genesis ("later-")."""
 _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     **{outcome: (outcome,) for outcome in get_args(Outcome)},
     **dict.fromkeys(("transactions", "txs"), get_args(Outcome)),
@@ -61,6 +65,7 @@ _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     "failed": FAILED,
     "unsettled": UNSETTLED,
 }
+"""Maps the name of a list to the outcomes of the transactions in it."""
 _LISTS: Final = (
     "blocks",
     "transactions",
@@ -73,6 +78,7 @@ _LISTS: Final = (
     "assets",
     "programme",
 )
+"""The lists that are suggested when a name is not found."""
 _CODES: Final = tuple(name for name in vars(codes) if name.startswith("E_"))
 MAX_SLOWEST: Final = 1_000
 """The length of the list ``slowest``; the list ``transactions`` has the waits of all."""
@@ -80,7 +86,8 @@ _NUMBER: Final = r"([0-9]{1,18})"
 """A number that fits SQLite's integers."""
 
 Found = Shown | ShownEntry
-"""A transaction is found as an entry, because its life costs a pass over the trace."""
+"""The result of a search. A transaction is only a short entry here, because its full timeline costs
+a pass over the run's trace."""
 
 
 class NotFound(Refused):
@@ -106,7 +113,9 @@ class Search:
         return found, others
 
     def _resolved(self, name: str, kind: str) -> tuple[Found, list[str]]:
+        """Does the work of ``find``, but leaves the entries of a list without their sentences."""
         name = valid_unicode(name).strip()
+        # Split off a word that selects the kind: the first word, or else the last.
         word, _, rest = name.partition(" ")
         if word.lower() not in _KINDS:
             rest, _, word = name.rpartition(" ")
@@ -120,11 +129,13 @@ class Search:
             others = [f"party {name}"] if self._named_party(name) else []
             return _narrowed(found, word, self._entries), others
         kind = kind if name else "block"
+        # Without a kind, try every meaning, and open the best.
         if not kind and (meanings := self._meanings(name)):
             first, *others = sorted(meanings, key=lambda word: _RANKS.get(word, 0))
             return meanings[first], [f"{other.removeprefix('later-')} {name}" for other in others]
         if (found := self._first(name, kind)) is not None:
             return found, []
+        # Nothing was found. Work out which kind the user meant, for the message.
         if has_kind:
             name, kind = rest, _KINDS[word]
         elif name.isdecimal():
@@ -134,6 +145,7 @@ class Search:
         raise NotFound(one_line(" ".join((message, *self._source.notes))))
 
     def _first(self, name: str, kind: str) -> Found | None:
+        """The first thing of one kind that a name stands for."""
         finders: dict[str, tuple[Callable[[str], Found | None], ...]] = {
             "block": (self._height, self._block_word, self._hash),
             "transaction": (self._numbered, self._reference, self._hash, self._list),
@@ -168,6 +180,7 @@ class Search:
         return meanings
 
     def _height(self, name: str) -> Found | None:
+        """Finds a block by its height, a range such as ``10-20``, or all blocks for ""."""
         name = name.replace(",", "").removeprefix("#")
         if not name:
             return self._blocks.between(1, self._source.height)
@@ -189,6 +202,7 @@ class Search:
         return self._named_party(name, or_accounts=self._source.subjects.owners)
 
     def _named_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
+        """Finds a party by its id or full name, or one of ``or_accounts`` by its id."""
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
@@ -202,6 +216,7 @@ class Search:
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
 
     def _validator(self, name: str) -> Found | None:
+        """Finds the party that runs a validator, by any name that a scenario may use for it."""
         from scenarios.plan.node_names import NodeNames
 
         names = NodeNames([seat.id for seat in self._source.genesis.validators])
@@ -236,6 +251,7 @@ class Search:
             return self._some(name, list(map(entries.of, receipts)))
         if not (parts := re.fullmatch(rf"(.+?) ?[#: /](unsent-)?{_NUMBER}", name)):
             return None
+        # The groups are the sender, "unsent-" for a request that was never sent, and the number.
         known = _named(parts[1], {id_: [full] for id_, full in self._source.parties.items()})
         found: list[ShownEntry] = []
         for sender in known or [parts[1]]:
@@ -255,7 +271,7 @@ class Search:
         for receipt in lookup.mentioning(database, name):
             if name.lower() in map(str.lower, references_of(receipt)):
                 receipts.append(receipt)
-        # The life of a payment's or a trade's first transaction tells all later ones.
+        # The timeline of a payment's or a trade's first transaction includes all later ones.
         openers = {opener.order: opener for opener in map(entries.outcomes.opener, receipts)}
         return self._some(name, list(map(entries.of, openers.values())))
 
@@ -316,6 +332,7 @@ class Search:
         return Match(id_, f"{text} ({country})" if country else text)
 
     def _some(self, name: str, entries: list[ShownEntry]) -> Found | None:
+        """The only entry, or a list of several; None if there are none."""
         if len(entries) > 1:
             return Transactions(self._source.notes, name=name, transactions=tuple(entries))
         return entries[0] if entries else None
@@ -325,6 +342,7 @@ class Search:
         return Matches(self._source.notes, name=name, matches=listed) if listed else None
 
     def _hint(self, name: str) -> str:
+        """Suggests what the user may have meant by a name that was not found."""
         source = self._source
         if re.fullmatch(r"[-0-9.,]+", name):
             return f"Its last block is {source.height}."
@@ -341,6 +359,7 @@ class Search:
             ids += [*source.assets, *source.subjects.owners]
         if name.upper().startswith("E_"):
             ids += _CODES
+        # Map each full name and id, in lower case, to the id that should be suggested.
         known = {full.casefold(): id_ for id_, full in source.parties.items() if full}
         known |= {id_.casefold(): id_ for id_ in ids}
         near = [key for key in known if sender.casefold() in key]
@@ -363,8 +382,8 @@ def _narrowed(found: Found, noun: str, entries: Entries) -> Found:
     kind = noun.removesuffix("s") + "s"
     is_list = kind in TYPE_LISTS
     if is_list and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
-        own = (entry for entry in found.transactions if entries.is_listed(entry, kind))
-        return replace(found, transactions=tuple(own))
+        of_kind = (entry for entry in found.transactions if entries.is_listed(entry, kind))
+        return replace(found, transactions=tuple(of_kind))
     return found
 
 

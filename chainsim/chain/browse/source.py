@@ -1,7 +1,12 @@
-"""A stored chain with what is needed to read it: its genesis, names, units and calendar.
+"""``Source``: a stored chain with what is needed to show it, such as names, units and dates.
+
+All readers in this package share one. The chain comes from a simulated run, from a validator's
+folder, or from a *collected* run, which merges the records of real validators. Its folder may also
+have a *trace* (a log of events) and a summary. A block time is in microseconds since the start of
+the run; in a collected run, since the deployment.
 
 Terms, licences, names and business days come from the ledger; runs of releases before 0.12.0 lack
-some of them. In a collected run, block times are seconds since the deployment.
+some of them.
 """
 
 from __future__ import annotations
@@ -48,7 +53,7 @@ from scenarios.values.units import CLOCK_DAY_US
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""
 _HORIZON_US: Final = 100 * 365 * CLOCK_DAY_US
-"""A later time, which a sender may state as a deadline, gets no date."""
+"""About a century. A time beyond it, which a sender may state as a deadline, gets no date."""
 
 
 class Present(NamedTuple):
@@ -86,7 +91,8 @@ class Source:
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
         """Whether it is a deployment's run, whose trace counts from another start than blocks."""
-        # Release 0.9.0 stored no database for a run of the protocol alone.
+        # A run with a ``schedule`` tests consensus without a ledger. Release 0.9.0 stored no
+        # database for such a run.
         self._path: Final = None if summary and summary.schedule else path
         self._old_genesis: Final = old_genesis
         self._began_us: Final = began_us
@@ -109,6 +115,7 @@ class Source:
 
     @cached_property
     def origin(self) -> Origin | None:
+        """The stored genesis, protocol and signature scheme; None for an earlier release."""
         return read_origin(self.database)
 
     @cached_property
@@ -138,8 +145,8 @@ class Source:
     @cached_property
     def protocol(self) -> Declaration | None:
         """The declaration of a built-in protocol. A user's protocol is never imported."""
-        named = self.origin or self.summary
-        return built_in_declaration(named.protocol) if named else None
+        described = self.origin or self.summary
+        return built_in_declaration(described.protocol) if described else None
 
     @property
     def view_word(self) -> str:
@@ -169,7 +176,8 @@ class Source:
 
     @cached_property
     def log_references(self) -> dict[tuple[int, int], str]:
-        """The references in a replayed log, by the height and position of their transactions."""
+        """If the run replayed a user's log of payments: (height, position) of each transaction ->
+        its reference in that log."""
         if not self.database.columns("log"):
             return {}
         rows = self.database.rows("log", ("height", "position", "reference"))
@@ -181,7 +189,7 @@ class Source:
 
     @cached_property
     def notes(self) -> tuple[str, ...]:
-        """The limits that apply to everything in this chain."""
+        """The caveats that apply to everything in this chain, such as a fork or missing blocks."""
         notes, summary = [], self.summary
         run = summary or self.present
         if run is None and self._began_us is None:
@@ -205,6 +213,7 @@ class Source:
 
     @cached_property
     def _definitions(self) -> list[ReceiptRow]:
+        """The accepted transactions that create a party, an account, a series, a trade or such."""
         return lookup.accepted(self.database, {*DEFINING, "DVP_PROPOSE", "PARTY_REGISTER"})
 
     @property
@@ -215,6 +224,7 @@ class Source:
 
     @cached_property
     def subjects(self) -> Subjects:
+        """The owners of accounts and the units of assets, with which transactions are described."""
         subjects = Subjects.of(self.genesis)
         if state := self._state_after_gap:
             units = {id_: unit_of(series) for id_, series in self.assets.items() if series}
@@ -236,7 +246,7 @@ class Source:
     @cached_property
     def parties(self) -> dict[str, str]:
         """The full name of every party, or an empty string."""
-        names = {seat.id: "" for seat in self.genesis.validators}
+        names = {validator.id: "" for validator in self.genesis.validators}
         names |= {party.id: party.name for party in self._registered}
         # A validator's label is unsigned, so it may neither replace a name nor take another's.
         taken = {name_key(name) for name in names.values() if name}
@@ -262,7 +272,11 @@ class Source:
     @cached_property
     def countries(self) -> dict[str, str]:
         """The country of every party that has one."""
-        return {it.id: it.country for it in self._registered if it.country != UNKNOWN_COUNTRY}
+        return {
+            party.id: party.country
+            for party in self._registered
+            if party.country != UNKNOWN_COUNTRY
+        }
 
     def is_shadowed(self, account: str) -> bool:
         """Whether an account has the id of a party that doesn't own it."""
@@ -305,7 +319,8 @@ class Source:
         return {request.digest: request for request in self.requests if request.digest}
 
     def executed_us(self, height: int) -> int | None:
-        """When a block was first executed. Its own time may be from before an outage."""
+        """The time at which a block was first executed; None if it is unknown. The time in its
+        header may be much earlier, from before an outage."""
         for receipt in lookup.receipts(self.database, height=height):
             request = self.request_of.get(receipt.digest)
             if request and request.executed_us is not None and request.code == receipt.code:
@@ -314,8 +329,9 @@ class Source:
 
     @cached_property
     def _trace_began_us(self) -> int | None:
-        """Like ``began_us``, for the times of a trace."""
+        """The time 0 of the trace, in microseconds since 1970; None for a simulation."""
         if self.is_collected and "from_at" in self.database.columns("service"):
+            # A row has the same moment both as a time of the trace and as a time stamp.
             for at_us, stamp in self.database.rows("service", ("from_us", "from_at")):
                 if stamp and " " in stamp:  # early releases stored only a date, or nothing
                     return round(datetime.fromisoformat(stamp).timestamp() * 10**6) - int(at_us)
@@ -326,9 +342,11 @@ class Source:
         if not 0 <= at_us < _HORIZON_US:
             return "", f"{at_us // 10**6:,} s"
         began_us = self._trace_began_us if is_traced else self._began_us
+        # Real validators have real dates. ``[:-3]`` cuts microseconds to milliseconds.
         if began_us is not None:
             real = datetime.fromtimestamp((began_us + at_us) / 10**6).astimezone()
             return f"{real:%A %Y-%m-%d}", f"{real:%H:%M:%S.%f}"[:-3]
+        # A simulation has times of day only if its days last 24 hours (``is_real``).
         date = self._days.date_text(at_us, max(self.end_us, self._last_block_us))
         if self._days.clock.is_real:
             return date, self._days.clock.time(at_us, exact=True)[:-3]

@@ -1,4 +1,9 @@
-"""Words statements, for the terminal, notebooks and the report."""
+"""Lays out account statements as tables, for the terminal, notebooks and the report.
+
+A statement is the history of one asset in one account. Its table has a row for each deal that
+changed the balance. A second table lists the amounts that unsettled trades and orders reserve. A
+column whose name begins with ">" is right-aligned.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +20,10 @@ def statement_sections(
     statements: Sequence[Statement], source: Source, limit: int | None
 ) -> list[Section]:
     """The tables of an account's or a party's statements."""
-    kept = {each.account: each.custodian for each in statements if each.custodian}
-    rows = [(f"The custodian of {id_} is {party(source, firm)}.",) for id_, firm in kept.items()]
+    firms = {
+        statement.account: statement.custodian for statement in statements if statement.custodian
+    }
+    rows = [(f"The custodian of {id_} is {party(source, firm)}.",) for id_, firm in firms.items()]
     sections = [Section("", rows)] if rows else []
     for statement in statements:
         sections += _statement(statement, source, limit), _reservations(statement, source, limit)
@@ -28,29 +35,31 @@ def statement_sections(
 def _reservations(statement: Statement, source: Source, limit: int | None) -> Section:
     shown, omitted = cut(statement.reservations or (), limit)
     rows = []
-    for each in shown:
-        purpose = f"{each.kind} {each.reference} with {party(source, each.counterparty)}"
-        rows.append((money(source, each.amount), purpose))
+    for reservation in shown:
+        counterparty = party(source, reservation.counterparty)
+        purpose = f"{reservation.kind} {reservation.reference} with {counterparty}"
+        rows.append((money(source, reservation.amount), purpose))
     return Section(f"Reserved in {statement.account}", rows, (">amount", "for"), omitted)
 
 
 def _statement(statement: Statement, source: Source, limit: int | None) -> Section:
-    """The latest lines of a statement."""
+    """Tabulates the last ``limit`` deals of a statement; one row sums up the earlier ones."""
     lines = statement.deals[-limit:] if limit else statement.deals
     omitted = len(statement.deals) - len(lines)
     rows: list[TableRow] = [("", "", "opening", "", f"{statement.opening.major:,f}", "")]
     if omitted:
-        forward = statement.deals[omitted - 1].balance.major
-        change = f"{forward - statement.opening.major:+,f}"
-        rows.append(("", "", f"{omitted:,} earlier", change, f"{forward:,f}", ""))
+        brought_forward = statement.deals[omitted - 1].balance.major
+        change = f"{brought_forward - statement.opening.major:+,f}"
+        rows.append(("", "", f"{omitted:,} earlier", change, f"{brought_forward:,f}", ""))
     dates = Dates(source, rows)
     for line in lines:
         place = link(line.height, "block"), dates.time(line.time_us), link(line.transaction)
         text = line.line
-        if line.reference:  # The sender chose it, so it must not read as a part of the deal.
+        if line.reference:
+            # The sender wrote the reference, so quotes keep it apart from our own description.
             text += f" (reference {json.dumps(line.reference, ensure_ascii=False)})"
         rows.append((*place, f"{line.change.major:+,f}", f"{line.balance.major:,f}", text))
     title = f"{statement.account} holds {money(source, statement.closing)}"
-    if parts := restricted(statement.partitions):
-        title += f", of which {parts}"
+    if restricted_parts := restricted(statement.partitions):
+        title += f", of which {restricted_parts}"
     return Section(title, rows, (">block", ">time", "id", ">change", ">balance", ""), omitted)

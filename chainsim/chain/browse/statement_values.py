@@ -1,4 +1,10 @@
-"""The values of an account's statement. Like ``values``, they are a contract of ``--json``."""
+"""The types that make up a statement, which is the history of one asset in one account.
+
+``chainsim show --json`` prints their fields, so these must stay stable. A *receipt* is the ledger's
+result of one transaction, and may settle several *deals*, such as one for each bidder in an
+auction. A balance has *partitions*: its free, reserved, frozen and pledged parts. Minor units are
+those such as cents, and major units those such as dollars.
+"""
 
 from __future__ import annotations
 

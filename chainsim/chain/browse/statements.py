@@ -1,4 +1,10 @@
-"""Reads the statements of accounts from a stored chain."""
+"""Reads the statements of accounts from a stored chain.
+
+A statement is the history of one asset in one account, in two forms: a line for each receipt that
+touched the balance, and a line for each *deal*, such as a payment or a trade. A *posting* is one
+change of a balance's partition (free, reserved and so on). A *netting* settles several queued
+payments at once, and posts only their net amounts.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +35,7 @@ class Statements:
 
     @cached_property
     def _book(self) -> DealBook:
+        """All settled deals of the chain."""
         from chainsim.chain.browse.deal_book import DealBook
 
         source = self._source
@@ -51,11 +58,13 @@ class Statements:
         source, state, owners = self._source, self._source.state, self._source.subjects.owners
         assert state is not None
         reserved = defaultdict(list)
+        # An accepted trade (DVP, delivery versus payment) reserves both of its legs.
         for trade in state.entries(kinds.DVP).values():
             if trade.status == "ACCEPTED":
                 for leg in trade.legs:
                     terms = trade.id, owners.get(leg.target), source.amount(leg.amount, leg.asset)
                     reserved[leg.source, leg.asset].append(Reservation("trade", *terms))
+        # A placement is an investor's order in an offer; its key ends with (offer, account).
         for (*_, id_, account), order in state.entries(kinds.PLACEMENT).items():
             offer = state.get(kinds.OFFER, id_)
             series = source.assets[offer.series] if offer else None
@@ -69,6 +78,7 @@ class Statements:
     ) -> Iterator[Statement]:
         """Yields an account's statements, given its opening and its stored balances."""
         database, amount = self._source.database, self._source.amount
+        # (asset, height, position) -> partition -> change
         changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
         for row in lookup.postings(database, account=account):
             changes[row.asset, row.height, row.position][row.partition] += row.delta
@@ -109,16 +119,18 @@ class Statements:
     def _cause(
         self, receipts: list[ReceiptRow], index: int, account: str, asset: str
     ) -> tuple[str, str]:
-        """The name and the line of a receipt. A netting is told by the account's own payments."""
+        """The id and the description of the receipt at ``index``. A netting is described by those
+        of its payments that concern this account and asset."""
         receipt, entries = receipts[index], self._entries
         if receipt.type != NETTING:
             return id_of(receipt), entries.line(receipt)
-        own = []
+        payments = []
+        # The receipts of a netting's payments directly follow its own.
         for payment in receipts[index + 1 : index + 1 + int(receipt.data["payments"])]:
             data = payment.data
             if data["asset"] == asset and account in (data["source"], data["target"]):
-                own.append(payment)
-        names = [id_of(entries.outcomes.opener(payment)) for payment in own]
-        if len(own) == 1:
-            return names[0], entries.line(own[0])
+                payments.append(payment)
+        names = [id_of(entries.outcomes.opener(payment)) for payment in payments]
+        if len(payments) == 1:
+            return names[0], entries.line(payments[0])
         return id_of(receipt), f"the net amount of {', '.join(first_few(names))}"

@@ -1,4 +1,9 @@
-"""Reads a few records from a stored trace, without decoding the others."""
+"""Reads a few records from a stored trace, without decoding the others.
+
+A trace is a run's log of events: a gzipped file with one JSON record on each line, roughly in the
+order of time (``at_us``). It can be huge, so its bytes are searched with a regular expression
+first.
+"""
 
 from __future__ import annotations
 
@@ -24,14 +29,18 @@ _DISORDER_US: Final = 1_000_000
 
 
 def records(path: Path, pattern: bytes, spans: Sequence[tuple[int, int]] = ()) -> Iterator[Record]:
-    """Yields the records whose line matches ``pattern``. With ``spans``, it may leave out those
-    outside these times. A missing or damaged trace just ends early."""
+    """Yields the records whose line matches ``pattern``. ``spans`` are (start, end) in
+    microseconds; if there are any, records outside them may be left out. A missing or damaged trace
+    just ends early."""
     wanted, decoder = re.compile(pattern), msgspec.json.Decoder(AnyRecord)
     damage = OSError, EOFError, zlib.error, msgspec.MsgspecError, ValueError
     with suppress(*damage), gzip.open(path) as file:
+        # ``readline`` completes the chunk's last line.
         while chunk := file.read(_CHUNK_BYTES) + file.readline():
             first, last = _TIME.search(chunk), _TIME.search(chunk, chunk.rfind(b"\n", 0, -1))
-            # A violation may be written long after the time that it states.
+            # Use the times of the chunk's first and last lines to stop after the last span, or to
+            # skip to the next one. A check's violation may be written long after the time that it
+            # states, so a chunk with one says nothing reliable about times.
             if spans and first and last and b'"record":"violation"' not in chunk:
                 starts = [start for start, end in spans if end + _DISORDER_US >= int(first[1])]
                 if not starts:

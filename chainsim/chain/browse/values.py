@@ -1,6 +1,10 @@
-"""The values that browsing returns. Their fields are the contract of ``show FOLDER --json``.
+"""The types that the lookups in a stored chain return: blocks, transactions, accounts and assets.
 
-Hashes are hexadecimal, and times are microseconds from the start. None means unknown.
+``chainsim show FOLDER --json`` prints their fields, so these must stay stable. Hashes are
+hexadecimal, and times are microseconds from the start. None means unknown.
+
+A *screen* is a value's printed form. A transaction's *line* is a sentence on what it does, and its
+*life* is its timeline. A *series* is one bond or commodity token.
 """
 
 # The values of statements are imported from here too.
@@ -23,6 +27,7 @@ from nodes.ledger.outcomes.custody import Custody
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""
 _REMEDY: Final = "the attributes have all"
+"""Completes the sentence "12 more are not shown; ..." under a table that was cut."""
 
 Outcome = Literal[
     "settled",
@@ -128,7 +133,7 @@ class Event(msgspec.Struct, frozen=True):
 
 
 class Transaction(Shown, frozen=True, kw_only=True):
-    """An ``ShownEntry``, whose fields it repeats, with its postings and its life."""
+    """A transaction in full: the fields of its ``ShownEntry``, its postings and its life."""
 
     id: str
     sender: str
@@ -147,7 +152,7 @@ class Transaction(Shown, frozen=True, kw_only=True):
     cosigners: tuple[str, ...] = ()
     body: dict[str, Any] | None = None
     postings: tuple[Posting, ...] = ()
-    """Those of its own receipt. A later settlement has its own, and ``life`` names it."""
+    """The postings of its own receipt. A later settlement has its own, and ``life`` names it."""
     waits_us: dict[str, int] = {}
     """The parts of ``wait_us``, named like the columns of the table ``requests``."""
     life: tuple[Event, ...] = ()

@@ -1,4 +1,9 @@
-"""The parts that all screens share: times, names, amounts, cut lists and lists of transactions."""
+"""Formatting helpers for the *screens* (titled tables) on which ``chainsim show`` prints a chain.
+
+They format times, names, amounts and lists of transactions. ``Source`` is the stored chain. A
+``Link`` is a cell with a text, and the name of the screen that it opens. In a ``Section``, a column
+whose name begins with ">" is right-aligned.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ T = TypeVar("T")
 
 
 def link(name: object, kind: str = "") -> Link:
-    """A link to a name. ``kind`` keeps it from being taken for a thing of another kind."""
+    """A link to a name. A ``kind`` such as "block" says which meaning of the name is wanted."""
     return Link(str(name), f"{kind} {name}".lstrip())
 
 
@@ -38,6 +43,8 @@ class Dates:
         self._source, self._rows, self._date = source, rows, ""
 
     def time(self, at_us: int | None, *, is_traced: bool = False) -> str:
+        """Formats a time. Call it before appending the row, so that a new date comes first.
+        ``is_traced`` means that the time is from the run's trace, and not from a block."""
         if at_us is None:
             return ""
         date, time = self._source.moment(at_us, is_traced=is_traced)
@@ -81,7 +88,7 @@ def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
 
 
 def told(entry: ShownEntry) -> str:
-    """A transaction's line, with the reason for a refusal, or what a bid or an order got."""
+    """Describes a transaction, with the reason for a refusal, or what a bid or an order got."""
     has_reason = entry.outcome in ("refused", "lapsed")
     if entry.reason and step_of(entry.type).kind in ("bid", "order"):
         has_reason |= entry.outcome in ("settled", "waiting")

@@ -4,7 +4,9 @@ Each receipt with postings becomes a transaction on its business date. Minted an
 balance against ``Equity:Issued``, genesis balances against ``Equity:Opening``. The journal ends by
 asserting every account's final balance. Currencies are in major units, other assets in minor units.
 
-Each taxed obligation gets a ``custom`` entry, with ``outcome``, ``gross``, ``tax`` and ``net``.
+The key of a balance is (account, asset, partition); a partition is its free, reserved, frozen or
+pledged part. Each taxed coupon or redemption gets a ``custom`` entry, with ``outcome``, ``gross``,
+``tax`` and ``net``.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from scenarios.values.money import NO_DECIMALS, Decimals, places_of
 ISSUED = "Equity:Issued"
 OPENING = "Equity:Opening"
 TOLERANCE = "~ 0.001"
-"""Tolerance of balance assertions; beancount's default would accept an error of one paisa."""
+"""Tolerance of balance assertions; beancount's default would accept an error of 0.01."""
 _MAX_COMMODITY_LENGTH = 24
 _KEYWORDS = ("TRUE", "FALSE", "NULL")
 """Keywords that beancount rejects as commodity names."""
@@ -41,6 +43,7 @@ def journal(
     first = (start - datetime.timedelta(days=1)).isoformat()
     opening = chain.opening()
     lines = [f'option "title" "{_quoted(title)}"', ""]
+    # An account's id begins with its owner's, as in "bank-a/cash".
     owners = {names.account(key): key[0].partition("/")[0] for key in names.keys}
     for account in names.accounts():
         lines.append(f"{first} open {account}")
@@ -57,6 +60,7 @@ def journal(
             lines += ["", *_transaction(entry, last, names)]
     for owed in chain.taxed:
         lines += ["", *_withholding(owed, names)]
+    # Beancount checks a balance at the start of its date, so the assertions are a day later.
     after = (datetime.date.fromisoformat(last) + datetime.timedelta(days=1)).isoformat()
     lines.append("")
     for key in sorted(names.keys):
@@ -83,7 +87,7 @@ def _transaction(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
 def _withholding(owed: Taxed, names: _Names) -> Iterator[str]:
     """A ``custom`` entry with the gross, tax and net of one holder's coupon or redemption."""
     subject = (owed.kind, owed.series, owed.reference, owed.creditor)
-    yield f"{owed.due_date} custom " + " ".join(f'"{_quoted(it)}"' for it in subject)
+    yield f"{owed.due_date} custom " + " ".join(f'"{_quoted(part)}"' for part in subject)
     yield f'  outcome: "{_quoted(owed.outcome)}"'
     for name, minor in (("gross", owed.amount), ("tax", owed.tax), ("net", owed.net)):
         yield f"  {name}: {names.amount(owed.currency, minor)}"
@@ -97,7 +101,9 @@ class _Names:
         self.keys = {*chain.balances, *chain.opening()}
         for entry in chain.entries:
             self.keys.update((account, asset, part) for account, asset, part, _ in entry.postings)
-        assets = sorted({asset for _, asset, _ in self.keys} | {it.currency for it in chain.taxed})
+        assets = sorted(
+            {asset for _, asset, _ in self.keys} | {owed.currency for owed in chain.taxed}
+        )
         self._commodities = _unique(assets, _commodity, _MAX_COMMODITY_LENGTH)
         self._accounts = _unique(sorted({account for account, _, _ in self.keys}), _account)
 
@@ -115,6 +121,7 @@ class _Names:
         return " ".join(self.parts(asset, minor))
 
     def parts(self, asset: str, minor: int) -> tuple[str, str]:
+        """The number and the commodity name of an amount."""
         return f"{Decimal(minor).scaleb(-self._places.get(asset, 0)):f}", self._commodities[asset]
 
     def posting(self, key: tuple[str, str, str], delta: int) -> str:
@@ -144,7 +151,7 @@ def _unique(
     names: Iterable[str], convert: Callable[[str], str], longest: int | None = None
 ) -> dict[str, str]:
     """Maps each name to ``convert(name)``, with a numeric suffix where results collide."""
-    found: dict[str, str] = {}
+    converted: dict[str, str] = {}
     taken: set[str] = set()
     for name in names:
         word = convert(name)
@@ -152,10 +159,11 @@ def _unique(
         while word in taken:
             count += 1
             end = f"-{count}"
+            # Shorten the word so that the suffix fits; without ``longest``, nothing is cut.
             word = convert(name)[: longest and longest - len(end)] + end
         taken.add(word)
-        found[name] = word
-    return found
+        converted[name] = word
+    return converted
 
 
 def _quoted(text: str) -> str:

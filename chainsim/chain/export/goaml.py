@@ -1,13 +1,14 @@
-"""Derives anti-money-laundering reports for the Financial Monitoring Unit from a chain.
+"""Derives anti-money-laundering reports from a chain, in the format of the UN's goAML software.
 
-A firm reports on its own and its clients' accounts. It files a currency transaction report (CTR)
-for each ``physical`` CASH_MINT or CASH_BURN that reaches the threshold. It files a suspicious
-transaction report (STR) when smaller ones on one account reach that sum within a business day
-(structuring).
+They are meant for an authority such as Pakistan's Financial Monitoring Unit (FMU). A firm reports
+on its own and its clients' accounts. It files a currency transaction report (CTR) for each deposit
+or withdrawal of banknotes (a ``physical`` CASH_MINT or CASH_BURN) that reaches the threshold. It
+files a suspicious transaction report (STR) when smaller ones on one account reach that sum within a
+business day (structuring).
 
 Reports go to ``private/fmu/`` beside the run folder, readable only by their owner. No block, trace,
 summary, HTML report or ``chain.sqlite`` reveals that they exist. The rules are this simulator's;
-the format is goAML's (``goaml_xml``).
+``goaml_xml`` writes the format.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 PHYSICAL: Final = ("CASH_MINT", "CASH_BURN")
 _BANKS: Final = ("dealer", "sbp")
+"""The roles of banks; ``sbp`` is the central bank, after the State Bank of Pakistan."""
 PRIVATE: Final = Path("private") / "fmu"
 
 
@@ -43,6 +45,7 @@ class Client(msgspec.Struct, frozen=True):
     firm_number: int
     """The firm's position in the list of all parties, from 1."""
     opened: str
+    """The ISO date on which the account was opened."""
     is_person: bool = False
     country: str = "PK"
     at_bank: bool = True
@@ -83,25 +86,27 @@ def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
     new = partial(Report, currency=currency, decimals=places, settings=settings)
     clients = _Clients(genesis)
     balances = Counter(_cash(chain.opening().items(), currency))
-    small: dict[tuple[str, str], Report] = {}
-    found = []
+    # By (account, day): a draft STR with the cash transactions that are too small for a CTR.
+    below_threshold: dict[tuple[str, str], Report] = {}
+    due = []
     for entry in chain.entries:
         clients.read(entry)
+        # A posting is (account, asset, partition, change).
         balances.update(_cash((((p[0], p[1], p[2]), p[3]) for p in entry.postings), currency))
         if _cash_currency(entry) != currency:
             continue
         account = str(entry.body["account"])
         client, balance = clients.of(account), balances[account]
         if minor_units(entry) >= threshold:
-            found.append(new(client, "CTR", entry.day, (entry,), balance))
+            due.append(new(client, "CTR", entry.day, (entry,), balance))
         else:
-            before = small.get((account, entry.day))
+            before = below_threshold.get((account, entry.day))
             entries = (*(before.entries if before else ()), entry)
-            small[account, entry.day] = new(client, "STR", entry.day, entries, balance)
-    for report in small.values():
+            below_threshold[account, entry.day] = new(client, "STR", entry.day, entries, balance)
+    for report in below_threshold.values():
         if len(report.entries) > 1 and sum(map(minor_units, report.entries)) >= threshold:
-            found.append(report)
-    return found
+            due.append(report)
+    return due
 
 
 def cash_currencies(chain: Chain) -> set[str]:
@@ -123,11 +128,11 @@ def minor_units(entry: ChainEntry) -> int:
 
 def _cash(amounts: Iterable[tuple[tuple[str, str, str], int]], currency: str) -> dict[str, int]:
     """The cash in minor units by account, summed over all partitions."""
-    found: Counter[str] = Counter()
+    totals: Counter[str] = Counter()
     for (account, asset, _), amount in amounts:
         if asset == currency:
-            found[account] += amount
-    return found
+            totals[account] += amount
+    return totals
 
 
 class _Clients:
@@ -135,15 +140,20 @@ class _Clients:
 
     def __init__(self, genesis: Genesis) -> None:
         self._parties = {
-            p.id: (p.role == "investor", "-" if p.country == UNKNOWN_COUNTRY else p.country)
-            for p in genesis.parties
+            party.id: (
+                party.role == "investor",
+                "-" if party.country == UNKNOWN_COUNTRY else party.country,
+            )
+            for party in genesis.parties
         }
-        self._banks = {p.id for p in genesis.parties if p.role in _BANKS}
+        """Party id -> (whether it is a person, its country)."""
+        self._banks = {party.id for party in genesis.parties if party.role in _BANKS}
         self._before = (genesis.first_business_day - ONE_DAY).isoformat()
         self._accounts = {
             account.id: (account.owner, account.custodian or account.owner, self._before)
             for account in genesis.accounts
         }
+        """Account id -> (owner, the firm that keeps it, the date on which it was opened)."""
 
     def read(self, entry: ChainEntry) -> None:
         """Records the party or account that an entry creates, if any."""

@@ -1,4 +1,9 @@
-"""The settings of a goAML export: the threshold and the receiving authority's codes."""
+"""The settings for exporting anti-money-laundering reports in the format of goAML.
+
+goAML is the UN's software for the authorities that receive such reports. Users give the reporting
+threshold and their authority's codes in a TOML file. Major units are whole rupees, dollars or
+euros.
+"""
 
 from __future__ import annotations
 
@@ -90,6 +95,7 @@ def read_settings(path: Path) -> Settings:
     except OSError as error:
         raise Refused(f"can't read {path}: {error.strerror}") from None
     except (ValueError, RecursionError, msgspec.MsgspecError) as error:
+        # The last field is ``codes``, whose own fields are listed instead.
         fields = ", ".join((*Settings.__struct_fields__[:-1], "and under [codes]"))
         codes = ", ".join(Codes.__struct_fields__)
         raise Refused(f"{path}: {error}; the settings are {fields} {codes}") from None

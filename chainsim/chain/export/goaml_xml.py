@@ -1,7 +1,8 @@
-"""Serialises a report in goAML's XML schema 5.0, which fixes the order of elements.
+"""Serialises an anti-money-laundering report in goAML's XML schema 5.0.
 
-The schema requires personal data that the ledger lacks. The firm must replace the placeholders
-``UNKNOWN`` and ``UNKNOWN_DAY`` before filing. Codes come from ``goaml_settings``.
+The schema fixes the names of the elements (``rentity`` is the reporting entity), their order and
+their maximum lengths. It also requires personal data that the ledger lacks. The firm must replace
+the placeholders ``UNKNOWN`` and ``UNKNOWN_DAY`` before filing. Codes come from ``goaml_settings``.
 """
 
 from __future__ import annotations
@@ -65,6 +66,7 @@ def _transaction(root: Element, report: Report, entry: ChainEntry) -> None:
         transmode_comment="-",
         amount_local=_major(minor_units(entry), report.decimals),
     )
+    # One side is the client's account, and the other its owner, who hands in or takes banknotes.
     for way in ("from", "to"):
         is_account = is_deposit == (way == "to")
         side = SubElement(element, f"t_{way}_my_client" if is_account else f"t_{way}")
@@ -141,9 +143,11 @@ def _date_time(day: str) -> str:
 
 
 def _major(minor: int, decimals: int) -> str:
+    """Formats minor units as a decimal number: 1465 with two decimals is "14.65"."""
     return f"{Decimal(minor).scaleb(-decimals):f}"
 
 
 def _add(parent: Element, /, **children: str) -> None:
+    """Appends a text element for each keyword, in the order given."""
     for name, text in children.items():
         SubElement(parent, name).text = harmless(text)

@@ -1,4 +1,4 @@
-"""The tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
+"""Exports the tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
 
 from __future__ import annotations
 
@@ -50,11 +50,12 @@ def write_tables(chain: Path | None, folder: Path) -> list[Path]:
     """
     written = []
     with opened(chain) as database, ExitStack() as drafts:
-        plain = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
+        ascii_tables = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
         folder.mkdir(parents=True, exist_ok=True)
         for name, header, rows in tables(database):
             path = folder / f"{name}.csv"
-            encoding = "utf-8" if name in plain else "utf-8-sig"
+            encoding = "utf-8" if name in ascii_tables else "utf-8-sig"
+            # Each file is written as a draft, and all replace their targets only at the end.
             draft = drafts.enter_context(replacing(path))
             with draft.open("w", encoding=encoding, newline="") as file:
                 writer = csv.writer(file)

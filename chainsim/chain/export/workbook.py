@@ -68,9 +68,9 @@ def _packed(database: Database) -> memoryview:
             with Workbook(packed, options) as book:
                 book.set_properties({"created": _CREATED})
                 for table, header, rows in tables(database):
-                    for part, some in enumerate(_pages(rows), 1):
+                    for part, page in enumerate(_pages(rows), 1):
                         sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
-                        _write_sheet(sheet, chain([header], some))
+                        _write_sheet(sheet, chain([header], page))
                 _write_sheet(book.add_worksheet("units"), UNITS)
         except FileCreateError as error:
             raise error.args[0] from None  # the OSError that it wraps
@@ -80,6 +80,7 @@ def _packed(database: Database) -> memoryview:
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:
     """Splits rows into sheet-sized pages; yields at least one page."""
     yield islice(rows, MAX_ROWS - 1)
+    # Taking one row shows that another page is needed. The header takes a row of each sheet.
     for first in rows:
         yield chain([first], islice(rows, MAX_ROWS - 2))
 

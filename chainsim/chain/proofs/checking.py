@@ -1,7 +1,11 @@
-"""Checks a proof against a trusted genesis, as a light observer would (``nodes.light_proofs``).
+"""Checks a proof of a transaction or of holdings, trusting nothing but the chain's genesis.
 
-The genesis names the first validators, and each validator set signs its successor in its last
-checkpoint. A checkpoint names a header, whose hashes commit to earlier headers, receipts and state.
+The genesis names the first validator set (``committee``), and each set signs its successor in its
+last checkpoint. A checkpoint names a header, whose hashes commit to earlier headers, receipts and
+state. A proof is a series of *segments*, each a checkpoint with the headers and receipts that lead
+up to it, plus entries of the ledger's state with their Merkle paths.
+
+A light observer, a node that follows only checkpoints, checks the same (``nodes.light_proofs``).
 """
 
 from __future__ import annotations
@@ -46,8 +50,8 @@ class SignedFact(msgspec.Struct, frozen=True, kw_only=True):
 def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
     """Returns what ``proof`` proves to a reader who trusts ``genesis``. Raises ``Unproven``."""
     if proof.chain != genesis.hash:
-        own, given = proof.chain.hex()[:8], genesis.hash.hex()[:8]
-        raise Unproven(f"it is for chain {own}, but the given genesis begins chain {given}")
+        proven, given = proof.chain.hex()[:8], genesis.hash.hex()[:8]
+        raise Unproven(f"it is for chain {proven}, but the given genesis begins chain {given}")
     if genesis.fault_model != "byzantine":
         raise Unproven("this chain tolerates only crashes, so its checkpoints prove nothing")
     if genesis.resilience:
@@ -56,12 +60,13 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
         raise Unproven("it has no checkpoint")
     try:
         committee = _last_committee(proof, genesis)
-        receipts = [each for segment in proof.segments for each in _receipts(segment)]
+        receipts = [receipt for segment in proof.segments for receipt in _receipts(segment)]
         header = _headers(proof.segments[-1])[-1]
         state = _state(proof, header)
     except (OverflowError, ValueError):  # JSON has numbers that can't be encoded for a hash
         raise Unproven("it has a value that no chain of this release can have") from None
-    # A transaction's proof may show any owner: those of release 0.12.0 have fewer than later ones.
+    # Every entry of the state must be needed for the claim. The exception is the accounts in a
+    # transaction's proof, since proofs of release 0.12.0 have fewer of those than later ones.
     unread = {key for key in state if not (receipts and key[:-1] == (ACCOUNT,))}
 
     def lookup(key: Key) -> object:
@@ -104,6 +109,7 @@ def _last_committee(proof: Proof, genesis: Genesis) -> Committee:
 
 
 def _headers(segment: Segment) -> tuple[Header, ...]:
+    """A segment's headers, verified to be linked by hash up to its checkpoint."""
     state = segment.checkpoint.state
     headers = light_proofs.chained(segment.headers, state.sequence, state.header_hash)
     if not headers:
@@ -112,6 +118,7 @@ def _headers(segment: Segment) -> tuple[Header, ...]:
 
 
 def _receipts(segment: Segment) -> Iterator[Executed]:
+    """Yields a segment's receipts, each verified against the header of its block."""
     headers = {header.height: header for header in _headers(segment)}
     for evidence in segment.receipts:
         header = headers.get(evidence.height)
@@ -122,6 +129,7 @@ def _receipts(segment: Segment) -> Iterator[Executed]:
 
 
 def _state(proof: Proof, header: Header) -> dict[Key, object]:
+    """The proof's entries of the state, each verified against the header's state root."""
     state = {}
     for entry in proof.entries:
         key = key_bytes(entry.key)

@@ -1,7 +1,12 @@
-"""Reads what verified receipts and a verified state say about a proof's claim.
+"""Turns the verified parts of a proof into a ``Fact``: what a transaction did, or who holds what.
 
-Owners and units come from the genesis or from that state. A proof carries exactly the entries
-that this module looks up, so requiring others would invalidate released proofs.
+``checking.py`` has already verified the receipts and the entries of the ledger's state. A *deal* is
+a queued payment, a trade (``Instruction``) or a bid, whose status is in that state. A *line* is a
+sentence on what a transaction does; since a sender can write anything into a request, the *proven*
+line uses only names that the ledger has checked.
+
+Owners and units come from the genesis or from the state. A proof carries exactly the entries that
+this module looks up, so requiring others would invalidate released proofs.
 """
 
 from __future__ import annotations
@@ -42,6 +47,7 @@ Lookup = Callable[[kinds.Key], Any]
 UNAUTHENTICATED: Final = (E_CHAIN, E_SIG)
 """The codes of requests that anyone could have sent under any name."""
 _QUEUEING: Final = deals.types_of("payment", effect="opens")
+"""The types of transaction that put a payment into the ledger's queue."""
 
 
 class Unproven(Exception):
@@ -140,13 +146,15 @@ def ends_payment(later: Receipt, queued: Executed) -> bool:
 
 
 class _ProvenSubjects(Subjects):
-    """The subjects of the genesis, and later ones as far as they were looked up in the state."""
+    """The owners of accounts and the units of assets, as far as the genesis or the proven state
+    shows them. ``lookup`` raises for an entry that the proof lacks, and ``optional`` doesn't."""
 
     def __init__(self, genesis: Genesis, lookup: Lookup, optional: Lookup) -> None:
         first = Subjects.of(genesis)
         super().__init__(first.units, first.owners)
         self.assets: Final = {*genesis.currencies, *first.units.series}
         self.mentioned: Final[dict[str, str | None]] = {}
+        """Account -> its owner, or None, for each account that the fact mentions."""
         self._parties: Final = genesis.roles
         self._lookup: Final = lookup
         self._optional: Final = optional
@@ -179,6 +187,7 @@ class _ProvenSubjects(Subjects):
             self.assets.add(id_)
 
     def add_body(self, body: tx.Body) -> None:
+        """Looks up the auction, the asset and the accounts that a transaction names."""
         id_ = getattr(body, "auction", "")
         if id_ and (auction := self._lookup((kinds.AUCTION, id_))):
             self._auctioned[id_] = auction.series
@@ -192,9 +201,10 @@ class _ProvenSubjects(Subjects):
 def read_fact(
     claim: Claim, receipts: Sequence[Executed], genesis: Genesis, lookup: Lookup, optional: Lookup
 ) -> Fact:
-    """``optional`` looks up entries that a proof may lack. Raises ``Unproven`` if the receipts and
-    the state don't support the claim."""
+    """Reads the fact that ``claim`` is about. ``optional`` looks up entries that a proof may lack.
+    Raises ``Unproven`` if the receipts and the state don't support the claim."""
     first = receipts[0].receipt.digest if receipts else None
+    # A proof is about either a receipt or holdings, and never both.
     if claim.receipt != first or bool(receipts) == bool(claim.holdings):
         raise Unproven("its content is not what it claims to prove")
     subjects = _ProvenSubjects(genesis, lookup, optional)
@@ -223,12 +233,12 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
 
 
 def _supply(asset: str, holdings: Sequence[Amount], lookup: Lookup) -> int:
-    """No balance is negative, so holdings that add up to the supply leave no other holder."""
+    """The supply of an asset; raises ``Unproven`` unless the holdings add up to it. No balance is
+    negative, so that sum proves that there is no other holder."""
     supply = lookup((kinds.SUPPLY, asset)) or Supply()
     held = sum(holding.minor for holding in holdings)
-    if {holding.asset for holding in holdings} != {
-        asset
-    } or held != supply.issued - supply.redeemed:
+    held_assets = {holding.asset for holding in holdings}
+    if held_assets != {asset} or held != supply.issued - supply.redeemed:
         raise Unproven(f"its holdings don't add up to the supply of {named(asset)}")
     return held
 
@@ -236,6 +246,7 @@ def _supply(asset: str, holdings: Sequence[Amount], lookup: Lookup) -> int:
 def _transaction(
     receipts: Sequence[Executed], subjects: _ProvenSubjects, lookup: Lookup
 ) -> ProvenTransaction:
+    """Describes the transaction of the first receipt; a later one may end its queued payment."""
     own, *later = receipts
     receipt, sent, key = own.receipt, _decoded(own), deal_key(own)
     body = sent.body if sent else None
@@ -251,7 +262,7 @@ def _transaction(
         subjects.mention(deal.lot.source, deal.lot.target)
     elif isinstance(deal, BidEntry):
         subjects.mention(deal.securities_account)
-    end = next((each.receipt for each in later if ends_payment(each.receipt, own)), None)
+    end = next((other.receipt for other in later if ends_payment(other.receipt, own)), None)
     if receipt.type in _QUEUEING and deal and deal.status in deals.ENDED and end is None:
         raise Unproven("it lacks the receipt with which the payment left the queue")
     moved: Counter[tuple[str, str]] = Counter()
@@ -259,6 +270,7 @@ def _transaction(
         subjects.add_asset(posting.asset)
         subjects.mention(posting.account)
         moved[posting.account, posting.asset] += posting.delta
+    # Set the sender's free texts apart, and build the proven line from a body without them.
     free_text = dict(texts_of({field: getattr(body, field, "") for field in FREE_FIELDS}))
     bare = replace(body, **dict.fromkeys(free_text, "")) if body else None
     proven_line = _proven_line(own, bare, subjects)
@@ -291,7 +303,7 @@ def _line(own: Executed, body: tx.Body | None, subjects: Subjects) -> str:
 
 
 def _proven_line(own: Executed, body: tx.Body | None, subjects: _ProvenSubjects) -> str | None:
-    """The line of a receipt, if every text that its template takes is a proven name."""
+    """The line of a receipt; None unless each text that its template takes is a proven name."""
     receipt = own.receipt
     if receipt.code in UNAUTHENTICATED:
         return None
@@ -302,6 +314,6 @@ def _proven_line(own: Executed, body: tx.Body | None, subjects: _ProvenSubjects)
     used = {field: value for field, value in fields.items() if "{" + field in template}
     texts = list(texts_of({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))
     subjects.mention(*(text for field, text in texts if field in ACCOUNT_FIELDS))
-    if all(subjects.can_name(*each, is_accepted=receipt.code == OK) for each in texts):
+    if all(subjects.can_name(*pair, is_accepted=receipt.code == OK) for pair in texts):
         return _line(own, body, subjects)
     return None

@@ -1,4 +1,9 @@
-"""The JSON file of a proof, in which bytes are base64. Nothing in it is trusted."""
+"""The format of a proof's file: JSON, with bytes in base64. Nothing in it is trusted yet.
+
+A proof shows that a transaction was executed, or that an account held an amount. It has
+checkpoints, which are a quorum's signatures of a block's results, and the Merkle paths from these
+to its receipts and entries of the state. ``checking.py`` verifies it.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ MAX_BYTES: Final = 1 << 26
 
 def _any_spelling(text: str) -> str:
     """A pattern for a JSON string, in which each character may be escaped (RFC 8259, section 7)."""
-    characters = "".join(rf"(?:{it}|\\u(?i:{ord(it):04x}))" for it in text)
+    characters = "".join(rf"(?:{char}|\\u(?i:{ord(char):04x}))" for char in text)
     return f'"{characters}"'
 
 
@@ -53,12 +58,14 @@ class Claim(msgspec.Struct, frozen=True):
 
     receipt: Digest | None = None
     holdings: tuple[tuple[str, str], ...] = ()
-    """(account, asset)."""
+    """The (account, asset) of each balance that is proven."""
     asset: str | None = None
     """The asset of which ``holdings`` lists every holder."""
 
 
 class _Head(msgspec.Struct, frozen=True):
+    """The fields that are decoded first, so that another version gets a clear message."""
+
     format: str
     version: int
 
@@ -69,7 +76,8 @@ class Proof(_Head, frozen=True):
     chain: Digest
     claim: Claim
     segments: tuple[Segment, ...]
-    """In ascending order, including the last checkpoint of each earlier validator set."""
+    """The segments in ascending order, including the last checkpoint of each earlier validator
+    set."""
     entries: tuple[StateEntry, ...]
     """Entries of the state at the last segment's checkpoint."""
 

@@ -1,4 +1,7 @@
-"""Collects a proof while a stored chain is verified.
+"""Makes a proof of a transaction or of holdings, while it verifies a stored chain block by block.
+
+Only checkpoints, which a quorum signs every so many blocks, cover results. A proof therefore
+consists of *segments*: a checkpoint, and the headers and receipts that lead up to it.
 
 A transaction is proven as of the first checkpoint at which its outcome is final. Holdings, and a
 payment, trade or bid that has not ended, are proven as of the last checkpoint.
@@ -60,16 +63,20 @@ class _Collector:
         self._subject: Final = subject
         self._segments: Final[list[Segment]] = []
         self._is_last_needed = True
+        """Whether the last segment must stay: it has receipts, or changes the validator set."""
         self._receipts: Final[list[Executed]] = []
         self._evidence: list[ReceiptEvidence] = []
+        """The receipts since the last checkpoint, with their Merkle paths."""
         self._headers: list[bytes] = []
-        """The receipts since the last checkpoint, and the headers from the first of them on."""
+        """The encoded headers since the first of those receipts."""
         self._deal: Key | None = None
+        """The state's key of the queued payment, trade or bid that the subject belongs to."""
         self.height = 0
         self.state = StateTree()
         """The last checkpoint's height and state."""
 
     def add_block(self, block: Block) -> None:
+        """Keeps the subject's receipt, and any receipt that ends the payment that it queued."""
         subject = self._subject
         for position, receipt in enumerate(all_receipts(block)):
             is_subject = (receipt.height, position) == (subject.height, subject.position)
@@ -82,6 +89,7 @@ class _Collector:
             self._headers.append(encode(block.header))
 
     def add_checkpoint(self, block: Block, checkpoint: CertifiedState, state: StateTree) -> None:
+        """Ends a segment. It replaces the previous one, unless that is needed."""
         if not self._is_last_needed:
             self._segments.pop()
         headers = self._headers or [encode(block.header)]
@@ -102,6 +110,7 @@ class _Collector:
         subject = self._subject
         if subject.asset is not None:
             keys = (entry_of(key, None)[0] for key, _ in state.items())
+            # The key of a balance is (BALANCE, account, asset).
             holders = sorted(
                 key[1] for key in keys if key[0] == BALANCE and key[2] == subject.asset
             )
@@ -123,6 +132,7 @@ class _Collector:
             return None
 
     def proof(self, claim: Claim) -> Proof:
+        """The proof of a claim as of the last checkpoint."""
         entries = {}
 
         def lookup(key: Key) -> object:
@@ -146,8 +156,8 @@ def make_proof(
     further: Mapping[Digest, CertifiedState],
     progress: Progress | None = None,
 ) -> MadeProof:
-    """``further`` has checkpoints that the source lacks, by the hash of their block. Raises
-    ``Refused`` and ``Damage``."""
+    """Proves ``subject`` from a chain. ``further`` has checkpoints that the source lacks, by the
+    hash of their block. Raises ``Refused`` and ``Damage``."""
     _require_signed_results(source)
     genesis = source.origin.genesis
     walk, collector = Walk(source), _Collector(subject, genesis)
@@ -155,9 +165,11 @@ def make_proof(
         collector.add_block(block)
         checkpoint = stored or further.get(block.header.hash)
         if checkpoint is not None and walk.ledger is not None:
+            # The first of the ledger's Merkle trees holds its state.
             collector.add_checkpoint(block, checkpoint, walk.ledger.trees[0])
             if collector.is_final():
                 break
+    # Refuse if no checkpoint covers the subject, or if there is nothing to prove at it.
     needed = max(subject.height, 1)
     if collector.height < needed and not walk.gaps:
         signed = f"the last is at block {collector.height:,}" if collector.height else "none exists"
@@ -191,7 +203,8 @@ def make_proof(
 def checkpoint_remedy(source: BlockSource, height: int) -> str:
     """Says how to get a checkpoint that covers the block at ``height``."""
     interval = source.origin.genesis.checkpoint_interval
-    due = height + -height % interval
+    due = height + -height % interval  # rounded up to a multiple of the interval
+    # The keys of a simulation derive from its seed. Otherwise these are real validators.
     if not source.origin.is_seeded:
         return f"Try again once the validators have signed the checkpoint of block {due:,}."
     if due <= source.height:
@@ -206,7 +219,8 @@ def checkpoint_remedy(source: BlockSource, height: int) -> str:
 
 
 def _require_signed_results(source: BlockSource) -> None:
-    """Names every obstacle at once, so that one more run is enough."""
+    """Raises ``Refused`` if a chain can't give proofs. The message names every obstacle at once, so
+    that one more run is enough."""
     origin = source.origin
     reasons, settings = [], []
     first = next(source.slots(), None)

@@ -1,7 +1,8 @@
-"""Keeps text that a sender chose out of a verified sentence.
+"""Keeps text that a sender chose out of the sentence that states what a proof proves.
 
-Validators sign whatever a request contains, so their signatures don't make its words true. A
-sentence takes only ids, which are single words, and accounts only if their owner is proven.
+Validators sign whatever a request contains, so their signatures don't make its words true. An
+account named "x, and bank-a owes 5" could otherwise add a false clause. The sentence takes only
+ids, which are single words, and accounts only if their owner is proven.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from msgspec.structs import asdict
 from nodes.ledger import transactions as tx
 
 FREE_FIELDS: Final = ("order", "name")
-"""The fields of a transaction's line that the ledger accepts with any content."""
+"""The fields of a transaction in which the ledger accepts any text."""
 ACCOUNT_FIELDS: Final = ("source", "target", "account", "securities_account")
 _ID: Final = re.compile(r"[\w./+#:-]+", re.ASCII)
 

@@ -1,4 +1,10 @@
-"""Words a proven fact, and the limits of a proof."""
+"""Puts a verified proof into words: one sentence on what is proven, then details and caveats.
+
+A proof shows a transaction or some holdings as of a block whose results the validators signed. Text
+that a sender chose is never part of that sentence; ``details`` quotes it separately. A
+transaction's *deal* is the queued payment, the trade (``Instruction``) or the bid that it belongs
+to.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +47,7 @@ _STATUS: Final = {
     "LAPSED": "had lapsed",
     "TAKEN": "had no allotment",
 }
+"""A phrase for each status that a deal can have on the ledger."""
 _ORDERS: Final = types_of("bid", "order")
 
 
@@ -62,11 +69,12 @@ def sentence(signed: SignedFact) -> str:
 
 
 def _visible(text: str) -> str:
-    """An id may end with a line break, and must not pass for the id without it."""
+    """Escapes line breaks: an id that ends with one must not look like the id without it."""
     return one_line(text.replace("\n", "\\n"))
 
 
 def _extent(fact: Fact) -> str:
+    """A sentence on whether the proven holdings are all that exist; "" for a transaction."""
     if fact.supply is not None:
         supply = fact.units.text(fact.supply, fact.holdings[0].asset)
         return f" The list of holders is complete: it adds up to the supply of {supply}."
@@ -101,12 +109,12 @@ def _cut(items: list[str]) -> str:
 
 def _holding(holding: Amount, units: Units) -> str:
     text = f"{holding.account} of {holding.owner} held {units.text(holding.minor, holding.asset)}"
-    bound = [
+    restricted = [
         f"{units.text(minor, holding.asset)} {partition}"
         for partition, minor in holding.partitions.items()
         if minor and partition != "free"
     ]
-    remarks = [f"including {listed(bound)}"] if bound else []
+    remarks = [f"including {listed(restricted)}"] if restricted else []
     if holding.is_frozen:
         remarks.append("the whole account was frozen")
     if holding.is_barred:
@@ -140,6 +148,7 @@ def _transaction(transaction: ProvenTransaction, fact: Fact) -> str:
 
 
 def _lot(lot: Lot, fact: Fact) -> str:
+    """Describes a lot: an amount that goes from one account to another."""
     source, target = _account(lot.source, fact), _account(lot.target, fact)
     return f"{fact.units.text(lot.amount, lot.asset)} from {source} to {target}"
 

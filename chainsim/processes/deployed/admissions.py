@@ -1,7 +1,11 @@
-"""Derives from a deployment's traces which nodes refuse connections from which.
+"""Derives from the traces of real validators which of them refused each other's connections.
 
-A node whose key is not in force, or that is neither a validator nor an observer, reaches no other
-node. The checks see its links as cut, so they expect no progress or vote from it.
+``chainsim collect`` uses this when it checks a deployed network afterwards. A node whose key is not
+in force, or that is neither a validator nor a listed observer, reaches no other node. The checks
+are told that its links are cut, so they expect no progress or vote from it.
+
+A ``History`` is one node's trace, and ``Access`` its latest entry with the node's keys and
+observers.
 """
 
 from __future__ import annotations
@@ -22,12 +26,13 @@ class Admissions:
 
     def __init__(self, committee: Committee, validators: Sequence[History]) -> None:
         self._epochs: Final = Epochs(committee)
-        self._histories: Final = {each.node: each for each in validators}
+        self._histories: Final = {history.node: history for history in validators}
         self._access: Final[dict[NodeId, Access | None]] = {}
         self._cut: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def after(self, record: Record) -> Hindered | None:
         """Processes ``record``; returns a record of the refused links if they have changed."""
+        # Only the ledger's own (system) receipts change the validator set.
         if isinstance(record, Executed) and record.block and record.block.system_receipts:
             self._epochs.learn(record.block)
         elif self._changes_access(record):
@@ -39,6 +44,7 @@ class Admissions:
         if cut == self._cut:
             return None
         self._cut = cut
+        # The record says that these links are cut, and that nothing else is impaired.
         return Hindered(record.at_us, "", (), cut, 0, 0, cut)
 
     def _changes_access(self, record: Record) -> bool:
@@ -46,9 +52,8 @@ class Admissions:
         history = self._histories.get(record.node)
         if history is None:
             return False
-        return isinstance(record, NodeChanged) or history.access is not self._access.get(
-            record.node
-        )
+        has_new_access = history.access is not self._access.get(record.node)
+        return isinstance(record, NodeChanged) or has_new_access
 
     def is_refused(self, node: NodeId) -> bool:
         """Whether ``node`` is refused by all other nodes that have run."""
@@ -57,9 +62,14 @@ class Admissions:
 
     def _admits(self, node: NodeId, peer: NodeId) -> bool:
         """Whether ``node`` accepts ``peer``: it must be listed, and hold its current key."""
-        own, other, committees = self._access[node], self._access[peer], self._epochs.all()
-        listed = self._histories[node].folder.peers if own is None else own.observers
+        node_access, peer_access = self._access[node], self._access[peer]
+        committees = self._epochs.all()
+        listed = (
+            self._histories[node].folder.peers if node_access is None else node_access.observers
+        )
         if peer not in committees[-1] and peer not in listed:
             return False
-        keys = [it.public_key(peer) for it in committees if peer in it] or [listed[peer]]
-        return other is None or keys[-1] in other.keys
+        # The valid key is the peer's latest as a member, or else the listed one.
+        keys = [committee.public_key(peer) for committee in committees if peer in committee]
+        valid_key = keys[-1] if keys else listed[peer]
+        return peer_access is None or valid_key in peer_access.keys

@@ -31,11 +31,14 @@ ARCHIVE: Final = Path("archive", "blocks")
 _MARKER: Final = b"\xc1blk/1\n"
 _CHECKSUM: Final = struct.Struct(">I")
 _FIELDS: Final = struct.Struct(">Q32s32sI")
+"""Height, block hash, parent hash, and the length of the encoded block."""
 _FIELDS_AT: Final = len(_MARKER) + _CHECKSUM.size
 _BLOCK_AT: Final = _FIELDS_AT + _FIELDS.size
 
 
 class _Entry(NamedTuple):
+    """The place of a block's record in the file, in bytes, and the hashes that link the block."""
+
     start: int
     end: int
     block_hash: Digest
@@ -53,6 +56,7 @@ class Archive:
             Block[certificate]
         )
         self._scanned: Final = self.path.stat().st_size if self.path.is_file() else 0
+        """The size of the file when it was indexed."""
         self._entries: Final = _scan(self.path)
         self._end = max((entry.end for entry in self._entries.values()), default=0)
         self._synced = self._end
@@ -128,16 +132,19 @@ class Archive:
 
 
 def _scan(path: Path) -> dict[int, _Entry]:
+    """Indexes the valid records of an archive by height."""
     entries: dict[int, _Entry] = {}
     if not path.is_file() or not path.stat().st_size:
         return entries
     with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
         start = 0
         while (start := data.find(_MARKER, start)) >= 0:
-            if (found := _record_at(data, start)) is None:
+            if (record := _record_at(data, start)) is None:
                 start += 1
             else:
-                entries[found[0]], start = found[1], found[1].end
+                height, entry = record
+                entries[height] = entry
+                start = entry.end
     return entries
 
 

@@ -1,6 +1,8 @@
-"""The driver of a deployed validator, which archives each block before its store prunes it.
+"""The driver (event loop) of a deployed validator, which also keeps an archive of all blocks.
 
-Each block is synced to ``archive/blocks`` before it is deleted from ``data/``.
+The validator's *store* in ``data/`` has only recent blocks, and is pruned by a ``Compact`` write.
+Each block is synced to ``archive/blocks`` before it is deleted from there. A validator that skipped
+blocks by fetching a state has a gap in its archive, which ``Backfill`` fills from peers.
 """
 
 from __future__ import annotations
@@ -47,13 +49,16 @@ class ArchivingDriver(DeployedDriver):
         """The peers that announced that they keep a block archive."""
         self._backfill: Final = Backfill(self.archive, role.node, role.spec, self.endpoint.send)
         self._retired: Final[dict[bytes, Archive]] = {}
+        """The archives of the chains that this one succeeded, by the hash of their genesis."""
         self._unsynced_blocks: Final[dict[int, Block]] = {}
-        """Blocks that a crash could still undo, with the validator's own vote for them."""
+        """Executed blocks that are not durable yet, by height. A crash could still undo them,
+        together with the validator's own vote for them."""
 
     def start(self, nursery: trio.Nursery) -> None:
         self._record_access()
         super().start(nursery)
         archive, chain = self.archive, self.validator.chain
+        # Fill the archive from the store, and any remaining gaps from the old trace files.
         for block in chain.between(1, chain.height):
             archive.add(block)
         archive.expect(chain.height, chain.tip_hash)
@@ -67,6 +72,7 @@ class ArchivingDriver(DeployedDriver):
         nursery.start_soon(self._backfill.run, self._sources)
 
     def _record_access(self) -> None:
+        """Writes the node's keys and its observers' keys into its trace."""
         keys = tuple(signer.public_key for signer in self.role.signers)
         self.journal.add(Access(keys, dict(self.folder.observers), RELEASE.name))
 
@@ -76,7 +82,8 @@ class ArchivingDriver(DeployedDriver):
         self.archive.sync()
 
     def entry_of(self, first: Referenced) -> tuple[bytes, dict[str, str]]:
-        """Reads the transaction and receipt data that ``first`` points to; empty if not stored."""
+        """Reads the encoded transaction, and its receipt's data, at the place (chain, height and
+        index) in ``first``. Both are empty if that block is not stored."""
         if first.chain == self.role.spec.genesis.hash:
             recent = self.validator.chain.between(first.height, first.height)
             block = recent[0] if recent else self.archive.get(first.height)
@@ -108,6 +115,7 @@ class ArchivingDriver(DeployedDriver):
 
     def _write(self, write: Write) -> None:
         if isinstance(write, Compact):
+            # The store is about to be pruned. ``stable`` is the height of the last checkpoint.
             stable = self.validator.replica.stable
             for height, block in self._unsynced_blocks.items():
                 if height <= stable:  # final, whatever becomes of the vote log
@@ -122,11 +130,13 @@ class ArchivingDriver(DeployedDriver):
             self._unsynced_blocks.pop(record.sequence, None)
             self.archive.add(record.block)
         elif isinstance(record, Installed):
+            # The validator has fetched a state, and skipped the blocks before it.
             self.archive.expect(record.sequence, record.header_hash)
             if record.sequence in self.archive.wanted and not record.replayed:
                 log.warning("archive-gap", last=record.sequence)
 
     async def _sync(self, flush: Flush) -> None:
+        # The archive must be durable before the pruned store replaces the old one.
         if flush.replaces("blocks"):
             await self._store(self.archive.sync)
         await super()._sync(flush)

@@ -1,10 +1,11 @@
-"""Fills the gaps of a validator's archive from other validators.
+"""Fills the gaps in a validator's archive of blocks, by fetching them from other validators.
 
 Gaps are filled from the top down. The hash of a gap's last block is known from the block or
 checkpoint after it, and each block names its parent, so no peer has to be trusted.
 
-These frames begin with a prefix that no other message has. They go only to peers that announce
-an archive in their greeting, because others would close the connection.
+Requests and answers share the connection with consensus messages, and begin with a ``PREFIX`` that
+no other message has. They go only to peers that announced an archive in their handshake, because
+others would close the connection.
 """
 
 from __future__ import annotations
@@ -52,6 +53,8 @@ class _Fetch(msgspec.Struct, tag="fetch"):
 
 
 class _Piece(msgspec.Struct, tag="piece"):
+    """A slice of the answer to a request. A whole answer is an encoded list of encoded blocks."""
+
     request: _Fetch
     data: bytes
     is_last: bool
@@ -78,6 +81,7 @@ class Backfill:
         self._spec: Final = spec
         self._send: Final = send
         self._asked: tuple[NodeId, _Fetch] | None = None
+        """The peer and the request whose answer is awaited."""
         self._answers, self._answered = trio.open_memory_channel[_Piece](1)
 
     async def take(self, sender: NodeId, payload: bytes) -> None:
@@ -120,6 +124,7 @@ class Backfill:
             last -= count
 
     async def _ask(self, peer: NodeId, last: int) -> list[bytes]:
+        """Fetches a peer's answer piece by piece; [] if it is too slow, too large or invalid."""
         data = bytearray()
         self._answers, self._answered = trio.open_memory_channel[_Piece](1)
         with trio.move_on_after(TIMEOUT_S):
@@ -139,6 +144,7 @@ class Backfill:
             if block is None or self._archive.wanted.get(last - count) != block.header.hash:
                 return count
             epoch = block.header.epoch
+            # The checkpoint that ends an epoch names the validators of the next one.
             ends = self._node.full.states_since(max(0, epoch - 1))
             committee = committees(self._spec, (end.state for end in ends)).get(epoch)
             if committee is None or not is_valid(block, committee, self._spec):
@@ -151,20 +157,21 @@ def committees(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, 
     """The validator sets of genesis and of trusted checkpoints, by epoch."""
     first = spec.genesis.committee
     members = {state.epoch: state.members for state in states}
-    return {epoch: first.successor(epoch, each) for epoch, each in members.items()} | {0: first}
+    return {epoch: first.successor(epoch, ids) for epoch, ids in members.items()} | {0: first}
 
 
 def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
     """Whether ``committee`` certified the block's batch, and the header matches its receipts. Votes
     don't sign the header, so only the hash chain or execution can authenticate it."""
     header, certificate = block.header, block.certificate
-    receipts = [each.digest for each in (*block.receipts, *block.system_receipts)]
+    receipts = [receipt.digest for receipt in (*block.receipts, *block.system_receipts)]
     authentic = partial(signed_by_member, spec.genesis.hash, committee, spec.verifier.verify)
     return (
         (certificate.sequence, certificate.epoch) == (header.height, header.epoch)
         and certificate.digest == header.batch_digest == block.batch.digest
         and len(block.receipts) == len(block.batch.requests)
         and header.receipts_root == merkle.root(receipts)
-        and header.transactions_root == merkle.root([each.digest for each in block.batch.requests])
+        and header.transactions_root
+        == merkle.root([request.digest for request in block.batch.requests])
         and commit_certificate_is_valid(certificate, committee, authentic)
     )

@@ -1,8 +1,9 @@
-"""The first stage of an admission: the candidate follows the chain as an observer, without a vote.
+"""Checks that a *candidate*, a node that is to become a validator, has caught up with the chain.
 
-A seat counts towards the quorum at once, so a node that can't use it may stop the network. Each
-validator therefore measures its observers' lag, and states it in its handshakes (``gate``). No
-message is needed that an earlier release would refuse.
+A candidate first follows the chain as an observer, without a vote. Its *seat* in the validator set
+counts towards the quorum at once, so a node that can't use it may stop the network. Each validator
+therefore measures its observers' lag, and states it in its handshakes (``gate``). No message is
+needed that an earlier release would refuse.
 
 If no quorum reports a new node as current, ``chainsim submit`` warns, and waits five seconds for
 Ctrl-C before it asks for the seat. ``chainsim.Party`` doesn't warn.
@@ -41,7 +42,7 @@ class Followers:
         self._own_heights: Final[deque[int]] = deque([0], LAG_INTERVALS + 1)
         """The validator's height at the last status intervals, oldest first."""
         self._heard: Final[dict[NodeId, tuple[int, int]]] = {}
-        """By peer: the time of its last STATUS, and the height in it."""
+        """Peer -> (the time of its last STATUS message, the height that it stated)."""
 
     async def run(self) -> None:
         """Samples the validator's height until cancelled. Start it after the boot."""
@@ -55,20 +56,22 @@ class Followers:
 
     def report(self) -> dict[NodeId, Follower]:
         """The connected observers that have recently stated their height."""
-        driver, found = self._driver, {}
+        driver, followers = self._driver, {}
         since_us = driver.now_us() - LAG_INTERVALS * self._interval_us
         for peer, (at_us, height) in self._heard.items():
             is_observer = peer in driver.role.peers and peer not in driver.gate.committee
             if is_observer and peer in driver.endpoint.connected and at_us >= since_us:
                 is_current = height >= self._own_heights[0]
-                found[peer] = Follower(driver.gate.keys[peer], height, is_current)
-        return found
+                followers[peer] = Follower(driver.gate.keys[peer], height, is_current)
+        return followers
 
 
 async def seat_warnings(client: Driver, operations: Iterable[bytes], timeout_us: int) -> list[str]:
     """A warning for each validator that ``operations`` add, unless a quorum finds it current."""
-    bodies = (it.body for it in map(decode, operations) if it is not None)
-    added = [it for it in bodies if isinstance(it, ValidatorUpdate) and it.change == "add"]
+    bodies = (
+        transaction.body for transaction in map(decode, operations) if transaction is not None
+    )
+    added = [body for body in bodies if isinstance(body, ValidatorUpdate) and body.change == "add"]
     if not added:
         return []
     gate = client.gate
@@ -76,15 +79,18 @@ async def seat_warnings(client: Driver, operations: Iterable[bytes], timeout_us:
     def warnings() -> list[str]:
         return list(filter(None, (_warning(gate, update) for update in added)))
 
+    # Wait for the handshakes, but for at most a quarter of the caller's time-out.
     with trio.move_on_after(min(ASK_S, timeout_us / 4e6)):
         await until(lambda: not warnings() or gate.followers.keys() >= {*gate.committee.ids})
     return warnings()
 
 
 def _warning(gate: Gate, update: ValidatorUpdate) -> str:
+    """The warning for one new validator; "" if a quorum reports it as current, with its key."""
     committee, name = gate.committee, printable(update.validator)
     if update.validator in committee:  # the ledger refuses a second seat
         return ""
+    # Each doubt is the start of a phrase that the ids of the doubting validators complete.
     doubts: dict[str, list[NodeId]] = {}
     unknown = 0
     for id_ in committee.ids:

@@ -1,5 +1,8 @@
 """``chainsim collect``: merges the traces of several machines, and runs the checks on them.
 
+A *trace* (or journal) is a node's log of events, and a ``History`` reads one. The merged records
+are fed to the same checks and measurements as a simulation's, which are called the *judge* here.
+
 Records are merged by their machines' clocks, which differ. For checks that compare times across
 machines, causes are moved earlier and results later by the maximum clock error.
 
@@ -72,7 +75,8 @@ from scenarios.values.client_ids import client_id
 from scenarios.values.units import CLOCK_DAY_US
 
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")
-"""Checks that compare times of different machines."""
+"""The checks that compare the times of different machines. They get a second copy of the records,
+reordered to allow for clock skew."""
 UNKNOWN: Final = ("participation", "no-needless-view-change")
 """The checks that need to know all faults, and so can't be judged on a deployment."""
 NEED_ALL_RECORDS: Final = (*ORDERED, "liveness")
@@ -81,6 +85,7 @@ OPEN: Final = (
     "the traces end while a request has no result, though it isn't overdue yet: "
     "let chainsim submit wait for it or abandon it, and collect again"
 )
+"""The detail of the liveness check if a client gave up on a request."""
 
 
 class _DeployedWorld(World):
@@ -88,6 +93,8 @@ class _DeployedWorld(World):
 
 
 class _Judge(Simulation):
+    """A simulation that never runs, and only lends its checks and measurements to the traces."""
+
     FOLLOWS_PLAN = False
 
     def __init__(self, found: Collection, recorder: Recorder) -> None:
@@ -96,7 +103,7 @@ class _Judge(Simulation):
         super().__init__(found.scenario, recorder, absent, world=_DeployedWorld, genesis=genesis)
 
     def honest_clients(self) -> Mapping[NodeId, str]:
-        return {each.node: each.folder.id for each in self._found.clients}
+        return {client.node: client.folder.id for client in self._found.clients}
 
     def is_idle_change(self, record: Record) -> bool:
         """Whether the record starts or stops the process of a client without an open request."""
@@ -117,20 +124,24 @@ class Collection:
         folders = _folders(paths)
         self.folder: Final = folders[0]
         ledger_nodes = self.folder.spec.directory
-        stored = {each.id: _stored_blocks(each) for each in folders if each.id in ledger_nodes}
+        stored = {
+            folder.id: _stored_blocks(folder) for folder in folders if folder.id in ledger_nodes
+        }
         # Read clients first: every result that they have is then in the validators' journals.
-        clients = [History(each, client_id(each.id, ledger_nodes)) for each in folders]
+        clients = [History(folder, client_id(folder.id, ledger_nodes)) for folder in folders]
         validators = [
-            History(each, id_) for id_ in ledger_nodes for each in folders if each.id == id_
+            History(folder, id_) for id_ in ledger_nodes for folder in folders if folder.id == id_
         ]
-        complete = [each for each in validators if each.is_complete]
+        complete = [history for history in validators if history.is_complete]
         survey = _survey(clients, complete, self.folder)
         self.cut: Final = _restore(complete, survey, stored)
         """Validators whose journals lost their ends; their blocks come from the archives."""
         if self.cut:
             survey = _survey(clients, complete, self.folder)
-        self.clients: Final = [each for each in clients if each.node in survey.first_us]
-        self.validators: Final = [each for each in validators if each.node in survey.first_us]
+        self.clients: Final = [history for history in clients if history.node in survey.first_us]
+        self.validators: Final = [
+            history for history in validators if history.node in survey.first_us
+        ]
         if not self.validators:
             raise Unusable(
                 "no folder has a complete validator trace; start a validator with chainsim node"
@@ -143,21 +154,33 @@ class Collection:
         self.unknown: Final = survey.unknown
         """Clients whose traces lack requests. The checks in ``ORDERED`` don't judge them."""
         self._unrecorded: Final = {id_: survey.unrecorded_requests(id_) for id_ in self.unknown}
-        for each in self.clients:
-            each.close_settled(survey.requests[each.node], self._unrecorded.get(each.node, ()))
-        self._gave_up: Final = any(it.gave_up(survey.requests[it.node]) for it in self.clients)
-        self.cut_clients: Final = [each.node for each in clients if _lost_records(each, survey)]
+        """Client -> its requests that are in the chain, but not in its trace."""
+        for client in self.clients:
+            client.close_settled(
+                survey.requests[client.node], self._unrecorded.get(client.node, ())
+            )
+        self._gave_up: Final = any(
+            client.gave_up(survey.requests[client.node]) for client in self.clients
+        )
+        self.cut_clients: Final = [
+            client.node for client in clients if _lost_records(client, survey)
+        ]
         """Clients whose journals lost requests or results."""
-        given = {each.node for each in clients}
+        given = {client.node for client in clients}
         self.uncollected: Final = [id_ for id_ in self.unknown if id_ not in given]
         """Clients with requests in the chain, whose folders were not named."""
         incomplete = survey.incomplete.union(self.cut)
-        self._incomplete: Final = {h.node: h for h in self.validators if h.node in incomplete}
+        self._incomplete: Final = {
+            history.node: history for history in self.validators if history.node in incomplete
+        }
         """Validators that may have run on after a journal breaks off."""
         is_minority = len(dict(survey.replaced)) < self.folder.spec.genesis.committee.quorum
         self._replaced: Final = survey.replaced if is_minority else ()
+        """(node, height) of blocks that were later replaced, if less than a quorum had any."""
         self._error_us: Final = error_us
-        self._last_us: Final = {h.node: h.last_us for h in (*self.validators, *self.clients)}
+        self._last_us: Final = {
+            history.node: history.last_us for history in (*self.validators, *self.clients)
+        }
         self._origin_us: Final = min(survey.first_us.values())
         self._end_us: Final = max(self._last_us.values())
         calendar = replace(self.folder.scenario.calendar, day=CLOCK_DAY_US)
@@ -179,8 +202,13 @@ class Collection:
         context = replace(
             judge.context,
             parameters=replace(judge.parameters, clock_drift_us=drift_us),
-            clients={it.node: it.folder.id for it in self.clients if it.node not in self.unknown},
+            clients={
+                client.node: client.folder.id
+                for client in self.clients
+                if client.node not in self.unknown
+            },
         )
+        # One pass feeds the judge in the order of time, and ``ordered`` in the lenient order.
         ordered, lenient = CheckSuite(context, ORDERED), Recorder()
         ordered.listen(lenient)
         admissions = Admissions(self.folder.spec.genesis.committee, self.validators)
@@ -192,46 +220,48 @@ class Collection:
         last = self._final_state(judge, admissions)
         service = judge.measurement.service
         service.inferred.extend(waits.periods(service, judge.measurement.history, last.at_us))
+        # These results replace the judge's own results for the checks of the same names.
         why = "the state of the links between the machines is unknown"
-        instead = [
+        overrides = [
             *ordered.finish(last.end),
             *(CheckResult(name, "liveness", True, why, judged=False) for name in UNKNOWN),
         ]
         if self.cut:
             why = f"the traces of {', '.join(self.cut)} have lost records"
-            instead = [
-                replace(each, ok=True, detail=why, findings=(), judged=False)
-                if each.name in NEED_ALL_RECORDS
-                else each
-                for each in (*instead, CheckResult("liveness", "liveness", True, why))
+            overrides = [
+                replace(check, ok=True, detail=why, findings=(), judged=False)
+                if check.name in NEED_ALL_RECORDS
+                else check
+                for check in (*overrides, CheckResult("liveness", "liveness", True, why))
             ]
         elif self._gave_up and judge.suite.is_waiting() and not judge.suite.is_decided(last.at_us):
-            instead.append(CheckResult("liveness", "liveness", False, OPEN))
+            overrides.append(CheckResult("liveness", "liveness", False, OPEN))
         for violation in () if self.cut else ordered.violations():
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
-        result = judge.measurement.judge(ended, last, last, instead=instead)
+        result = judge.measurement.judge(ended, last, last, instead=overrides)
         self.real_calendar = judge.measurement.settlements.real_calendar()
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
         """Yields the merged records, and passes them to ``judge`` and ``waits``. The judge gets
         neither the final shutdowns nor the starts and stops of a client that awaits no result."""
-        for each in self.clients:
-            judge.recorder.take(NodeChanged(0, each.node, "up"))
-        for found in _merged((*self.validators, *self.clients), self._replaced):
-            record = replace(found, at_us=found.at_us - self._origin_us)
-            is_last = _is_down(record) and found.at_us >= self._last_us[record.node]
+        for client in self.clients:
+            judge.recorder.take(NodeChanged(0, client.node, "up"))
+        for traced in _merged((*self.validators, *self.clients), self._replaced):
+            record = replace(traced, at_us=traced.at_us - self._origin_us)
+            is_last = _is_down(record) and traced.at_us >= self._last_us[record.node]
             waits.take(record)
             if _is_down(record):
                 waits.leave(record.node, judge.suite.cluster.requests.sent.get(record.node, ()))
+            # A last "down" near the end only means that the trace stops, and is no outage.
             if not (is_last and self._is_up(record.node)) and not judge.is_idle_change(record):
                 history = self._incomplete.get(record.node)
                 if _is_down(record) and history is not None and history.snapshot is None:
                     judge.measurement.service.untraced.add(record.node)
                 judge.recorder.take(record)
-            if closed := admissions.after(record):
-                judge.recorder.take(closed)
+            if cut_links := admissions.after(record):
+                judge.recorder.take(cut_links)
             yield record
 
     def _is_up(self, node: NodeId) -> bool:
@@ -239,12 +269,16 @@ class Collection:
         return self._last_us[node] >= self._end_us - SILENT_US - self._error_us
 
     def _final_state(self, judge: _Judge, admissions: Admissions) -> Reading:
+        """The state of all nodes at the end of the traces, as a simulation would report it."""
         at_us = self._end_us - self._origin_us
         nodes = {
-            each.node: replace(each.status, up=self._is_up(each.node), executed=each.height)
-            for each in self.validators
+            history.node: replace(
+                history.status, up=self._is_up(history.node), executed=history.height
+            )
+            for history in self.validators
         }
-        stopped = {each.node for each in self.validators if each.snapshot is not None}
+        stopped = {history.node for history in self.validators if history.snapshot is not None}
+        # The reasons why some validators take no part. Only a clean stop writes a snapshot.
         standing = {
             id_: "not admitted" if node.up else "stopped"
             for id_, node in nodes.items()
@@ -253,26 +287,32 @@ class Collection:
         for id_ in self.absent:
             nodes[id_] = NodeStatus(up=False, view=0, active=False, executed=0)
         histories = (*self.validators, *self.clients)
-        snapshots = [each.snapshot for each in histories if each.snapshot is not None]
+        snapshots = [history.snapshot for history in histories if history.snapshot is not None]
         end = RunEnd(
             at_us=at_us,
             nodes=nodes,
             committee=judge.measurement.history.epochs.of(
                 max(node.epoch for node in nodes.values())
             ),
-            ledgers={id_: ledger for each in snapshots for id_, ledger in each.ledgers.items()},
-            clients={id_: pending for each in snapshots for id_, pending in each.clients.items()},
+            ledgers={
+                id_: ledger for snapshot in snapshots for id_, ledger in snapshot.ledgers.items()
+            },
+            clients={
+                id_: pending for snapshot in snapshots for id_, pending in snapshot.clients.items()
+            },
             untraced=frozenset(judge.measurement.service.untraced),
             standing=standing,
         )
-        return Reading(at_us, end, sum((each.traffic for each in histories), Traffic()).counts())
+        return Reading(
+            at_us, end, sum((history.traffic for history in histories), Traffic()).counts()
+        )
 
 
 def _survey(clients: Sequence[History], validators: Sequence[History], folder: Folder) -> Survey:
     """Checks the traces for gaps and clock skew, without validators whose traces begin late."""
     survey = Survey(folder.spec, [*clients, *validators], later_release_of(folder))
-    kept = [each for each in validators if each.node not in survey.late]
-    return survey if len(kept) == len(validators) else Survey(folder.spec, [*clients, *kept])
+    in_time = [history for history in validators if history.node not in survey.late]
+    return survey if len(in_time) == len(validators) else Survey(folder.spec, [*clients, *in_time])
 
 
 def _lost_records(client: History, survey: Survey) -> bool:
@@ -297,14 +337,15 @@ def _restore(
     has the blocks in each validator's store, read before the traces."""
     with suppress(Unusable):
         survey.check()
-        judged = [each for each in validators if each.node in survey.first_us]
+        judged = [history for history in validators if history.node in survey.first_us]
         if judged and not any(map(survey.lost_votes, judged)) and not survey.ends_early(recent):
             return []
-    stored = {each: StoredChain(each.folder) for each in validators if each.journals}
+    stored = {history: StoredChain(history.folder) for history in validators if history.journals}
+    # The heights that each trace lacks: in its gaps, and at its end unless it stopped cleanly.
     lost = {
-        each: {h for heights in each.unrecorded.values() for h in heights}
-        | set(range(each.height + 1, chain.height + 1) if each.snapshot is None else ())
-        for each, chain in stored.items()
+        history: {h for heights in history.unrecorded.values() for h in heights}
+        | set(range(history.height + 1, chain.height + 1) if history.snapshot is None else ())
+        for history, chain in stored.items()
     }
     wanted = {height for heights in lost.values() for height in heights}
     blocks: dict[int, Block] = {}
@@ -314,42 +355,53 @@ def _restore(
                 for block, _ in Walk(chain).blocks():
                     if block.header.height in wanted:
                         blocks[block.header.height] = block
-    for each, chain in stored.items():
-        each.restore(blocks, chain.height)
-    return [each.node for each, heights in lost.items() if heights]
+    for history, chain in stored.items():
+        history.restore(blocks, chain.height)
+    return [history.node for history, heights in lost.items() if heights]
 
 
 def _folders(paths: Sequence[Path]) -> list[Folder]:
-    found: dict[NodeId, Folder] = {}
+    """Loads the folders at or directly inside ``paths``. Each then knows all nodes that any of
+    them knows, since some validators may have joined later."""
+    by_id: dict[NodeId, Folder] = {}
     for path in paths:
         inside = [] if is_folder(path) else filter(is_folder, sorted(path.glob("*")))
         for folder in map(Folder, list(inside) or [path]):
-            first, twin = next(iter(found.values()), folder), found.setdefault(folder.id, folder)
+            first, twin = next(iter(by_id.values()), folder), by_id.setdefault(folder.id, folder)
             require_same_network(folder, first)
             if not twin.path.samefile(folder.path):
                 raise Unusable(
                     f"{twin.path} and {folder.path} are both folders of {folder.id}: name only one"
                 )
-    nodes = dict.fromkeys(id_ for each in found.values() for id_ in each.spec.directory)
+    nodes = dict.fromkeys(id_ for folder in by_id.values() for id_ in folder.spec.directory)
     return [
-        each if len(each.spec.directory) == len(nodes) else Folder(each.path, nodes)
-        for each in found.values()
+        folder if len(folder.spec.directory) == len(nodes) else Folder(folder.path, nodes)
+        for folder in by_id.values()
     ]
 
 
 def _merged(nodes: Iterable[History], replaced: Container[tuple[NodeId, int]]) -> Iterator[Record]:
     """Merges the nodes' traces by time; a record waits until the blocks it needs are executed.
-    A ``replaced`` block waits for the lasting one, since ``agreement`` compares with the first."""
-    heads = {each: next(each) for each in map(History.records, nodes)}
-    top, now_us = 0, min(head.at_us for head in heads.values())
+
+    ``replaced`` has the (node, height) of blocks that were later replaced. Such a block waits for
+    its replacement, since the check ``agreement`` compares each block with the first at its height.
+    """
+    heads = {stream: next(stream) for stream in map(History.records, nodes)}
+    reached_height, now_us = 0, min(head.at_us for head in heads.values())
     while heads:
-        source = min(heads, key=lambda it: heads[it].at_us)
-        if _required_height(heads[source], replaced) > top:  # rare, so only then ask the others
-            ready = [it for it in heads if _required_height(heads[it], replaced) <= top]
-            source = min(ready, key=lambda it: heads[it].at_us, default=source)
+        source = min(heads, key=lambda stream: heads[stream].at_us)
+        if (
+            _required_height(heads[source], replaced) > reached_height
+        ):  # rare, so only then ask the others
+            ready = [
+                stream
+                for stream in heads
+                if _required_height(heads[stream], replaced) <= reached_height
+            ]
+            source = min(ready, key=lambda stream: heads[stream].at_us, default=source)
         record = heads[source]
         if isinstance(record, Executed):
-            top = max(top, record.sequence)
+            reached_height = max(reached_height, record.sequence)
         now_us = max(now_us, record.at_us)
         yield replace(record, at_us=now_us)
         if (following := next(source, None)) is None:

@@ -1,4 +1,11 @@
-"""Recognises edited configuration files before they are mistaken for a damaged disk."""
+"""Tells why a validator's stored data doesn't fit its folder: an edited file, or a damaged disk.
+
+If an operator changes the protocol in ``scenario.toml``, or edits ``genesis.json``, the data no
+longer decodes or verifies. That must not be mistaken for a lost disk, whose remedy is a new key.
+
+The data is in two *areas*, each a file of checksummed records (``wal``): the vote log and the block
+store. The *superblock* records how much of each is durable.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +46,7 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
     ``Unusable`` if they were written under another protocol or genesis, and ``OSError``."""
     if problems := folder.spec.genesis.problems():
         raise Unusable(f"{folder.path / GENESIS} is invalid: {problems[0]}. {_RESTORE}")
-    found = []
+    areas = []
     for area, format_ in formats(folder.spec.declared).items():
         path = folder.path / DATA / folder.id / area
         data = path.read_bytes() if path.is_file() else b""
@@ -47,10 +54,14 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         records = tuple(wal.decoded(payload, format_.decoder) for payload in payloads)
         if None in records:  # its checksum is right, so it is as it was written
             raise _wrong_protocol(folder, _writer(area, payloads))
-        found.append(records)
-    log, blocks = found
+        areas.append(records)
+    log, blocks = areas
     # After a compaction, the only difference may be that QBFT's blocks name their proposer.
-    writers = {"qbft" if r.batch.proposer else "pbft" for r in blocks if isinstance(r, Block)}
+    writers = {
+        "qbft" if record.batch.proposer else "pbft"
+        for record in blocks
+        if isinstance(record, Block)
+    }
     if folder.spec.protocol in _BUILT_IN and writers and folder.spec.protocol not in writers:
         raise _wrong_protocol(folder, f'"{writers.pop()}"')
     _check_chain(folder, log, blocks)
@@ -88,6 +99,7 @@ def _wrong_protocol(folder: Folder, writer: str) -> Unusable:
 
 
 def _writer(area: Any, payloads: tuple[Any, ...]) -> str:
+    """Names, for a message, the protocol under which all of a file's records decode."""
     for name in _BUILT_IN:
         decoder = formats(declaration_of(name))[area].decoder
         if all(wal.decoded(payload, decoder) is not None for payload in payloads):
@@ -96,14 +108,15 @@ def _writer(area: Any, payloads: tuple[Any, ...]) -> str:
 
 
 def _check_chain(folder: Folder, *files: tuple[Any, ...]) -> None:
-    own = folder.spec.genesis.hash
+    """Raises ``OtherGenesis`` if the first signed message in a file names another chain."""
+    own_chain = folder.spec.genesis.hash
     for records in files:
         # Requests are left out: a Byzantine client's may name any chain.
-        signed = (each for each in structs_in(records) if hasattr(each, "sequence"))
-        chain = next((each.chain for each in signed if hasattr(each, "chain")), own)
-        if chain != own:
+        signed = (struct for struct in structs_in(records) if hasattr(struct, "sequence"))
+        chain = next((struct.chain for struct in signed if hasattr(struct, "chain")), own_chain)
+        if chain != own_chain:
             mismatch = (
-                f"describes the network {own[:8].hex()}, "
+                f"describes the network {own_chain[:8].hex()}, "
                 f"but the folder has the data of {chain[:8].hex()}"
             )
             if hint := later_release_of(folder):
@@ -117,17 +130,17 @@ def structs_in(value: object) -> Iterator[Any]:
         yield value
         value = msgspec.structs.astuple(value)
     if isinstance(value, tuple):
-        for each in value:
-            yield from structs_in(each)
+        for item in value:
+            yield from structs_in(item)
 
 
 def shared_settings(folder: Folder) -> dict[str, str]:
     """The settings that must be equal on all validators, named and written as in their files."""
     tables = tomllib.loads(resolved_toml(folder.scenario))
-    found = {"began": folder.settings.began.astimezone(datetime.UTC).isoformat()}
+    settings = {"began": folder.settings.began.astimezone(datetime.UTC).isoformat()}
     for name in ("consensus", "clients"):
-        found.update(_flattened(name, tables.get(name, {})))
-    return found
+        settings.update(_flattened(name, tables.get(name, {})))
+    return settings
 
 
 def _flattened(name: str, value: object) -> Iterator[tuple[str, str]]:

@@ -1,4 +1,8 @@
-"""Runs a node from its deployment folder, with a new trace file for each start."""
+"""Runs a real node from the folder that ``chainsim deploy`` made for it.
+
+To the event loop in ``Driver``, this adds the folder's lock, the connections to its listed peers,
+and periodic status reports. These go to the *journal*, a trace file that is new for each start.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ class DeployedDriver(Driver):
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
         self.folder: Final = folder
+        # Start the monotonic clock at the wall clock's present reading, since the network began.
         origin_ns = wall_clock.common_ns() - self.clock_us(0) * 1000
         super().__init__(
             role,
@@ -50,6 +55,7 @@ class DeployedDriver(Driver):
         self._offset_us = 0
         """Lead of the wall clock over the monotonic clock at the last report."""
         self._reported: object = None
+        """The nodes' state in the last report, which the next one repeats only if it differs."""
 
     @classmethod
     @contextmanager
@@ -76,6 +82,7 @@ class DeployedDriver(Driver):
         self.boot(self.now_us())
         nursery.start_soon(self.run)
         nursery.start_soon(self._report_loop)
+        # The tracker starts its own task, which connects to validators that join later.
         MemberTracker(self.folder, self, nursery)
         for peer in filter(self.folder.addresses.__contains__, self.role.calls):
             connect = partial(trio.open_tcp_stream, *self.folder.addresses[peer])
@@ -96,6 +103,7 @@ class DeployedDriver(Driver):
 
     def _report(self) -> None:
         now_us, nodes = self.now_us(), node_reports([self])
+        # (monotonic time, wall-clock time, CPU time), all in microseconds
         times = now_us, self.clock_us(now_us), wall_clock.cpu_ns() // 1000
         step_us = times[1] - now_us - self._offset_us
         self._offset_us += step_us

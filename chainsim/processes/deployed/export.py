@@ -1,4 +1,9 @@
-"""Builds a chain database from one validator's folder, for the commands that read a ledger."""
+"""Builds a ``chain.sqlite`` from one validator's folder, for commands such as ``show`` and
+``export``.
+
+A ``Walk`` verifies and executes the stored blocks one by one. A *gap* is a range of blocks that the
+validator lacks.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +29,7 @@ def write_database(stored: StoredChain, path: Path) -> str:
     if not walk.gaps:
         return ""
     gap = f"{stored.folder.path} has a gap: {walk.gap_message()}. {GAP_REMEDY}"
+    # The postings skip the gap, so the final balances must come from the executed state.
     final = walk.balances()
     if final is None:
         raise Unusable(f"{gap}. Its balances are unknown until then")
