@@ -1,7 +1,8 @@
-"""Finds another project's ``consensus``, ``nodes`` or ``scenarios`` in place of chainsim's own.
+"""Detects that another project's ``consensus``, ``nodes`` or ``scenarios`` hides chainsim's own.
 
-These names are generic, and pytest loads chainsim's plugin into every project. So ``import
-chainsim`` imports none of the three, and they are checked when the first module needs them.
+chainsim installs these three top-level packages, whose names are generic. pytest loads chainsim's
+plugin into every project, including those with such a package. So ``import chainsim`` imports none
+of the three, and they are checked when the first module needs them.
 """
 
 from __future__ import annotations
@@ -43,14 +44,14 @@ def location_of(name: str) -> Path | None:
 
 def misplaced(locations: dict[str, Path | None]) -> str:
     """An error message if a package is missing or not next to ``chainsim``; otherwise empty."""
-    own = locations["chainsim"]
-    assert own is not None
+    home = locations["chainsim"]
+    assert home is not None
     for package, location in locations.items():
         if location is None:
-            return f"chainsim is incomplete: the package {package!r} is missing beside {own}."
-        if location != own.with_name(package):
+            return f"chainsim is incomplete: the package {package!r} is missing beside {home}."
+        if location != home.with_name(package):
             return (
-                f"{location} hides chainsim's own package {package!r}, which is beside {own}. "
+                f"{location} hides chainsim's own package {package!r}, which is beside {home}. "
                 "Rename it, or use chainsim from a folder and an environment without it."
             )
     return ""
@@ -77,8 +78,11 @@ def problem() -> str:
 
 
 class _FirstUse:
-    """An import hook that acts only once. Before the first module that needs the other
-    packages, it raises ``ImportError`` if one is hidden, and else installs the released paths."""
+    """An import hook that acts only once, before the first module that needs the other packages.
+
+    It raises ``ImportError`` if one is hidden. Otherwise it imports ``chainsim._compat``, which
+    keeps the module paths of earlier releases working.
+    """
 
     def __init__(self) -> None:
         self._is_ready = False

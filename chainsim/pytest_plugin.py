@@ -1,10 +1,11 @@
-"""The pytest plugin of the test kit.
+"""The pytest plugin of the test kit, with which users test against simulated clusters.
 
 - The fixture ``cluster`` is ``chainsim.testing.cluster`` with the test's seed, if it has one.
 - The fixture ``network`` is its counterpart for async tests under pytest-trio.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
-- A test that passes gets the warning ``Untested`` for an idle fault or an unseen violation.
+- A test that passes gets the warning ``Untested`` if one of its faults had no effect, or if it
+  overlooked a violation.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
@@ -71,7 +72,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     if rewriter in sys.meta_path:
         importer = _PlainImporter()
         sys.meta_path.insert(sys.meta_path.index(rewriter), importer)
-        # A program that used chainsim before it started pytest has installed the released paths.
+        # If chainsim was used before pytest started, its hook for the module paths of earlier
+        # releases is installed already, and must stay first.
         sys.meta_path.sort(key=lambda finder: not getattr(finder, "MUST_BE_FIRST", False))
         early_config.add_cleanup(lambda: sys.meta_path.remove(importer))
 
@@ -95,10 +97,10 @@ def _seeds_option(config: pytest.Config) -> range | None:
     text: str | None = config.getoption("--chainsim-seeds")
     if text is None:
         return None
-    found = _RANGE.fullmatch(text)
+    match = _RANGE.fullmatch(text)
     seeds = range(0)
-    if found is not None:
-        seeds = range(int(found[1]), int(found[2])) if found[2] else range(int(found[1]))
+    if match is not None:
+        seeds = range(int(match[1]), int(match[2])) if match[2] else range(int(match[1]))
     if not seeds:
         raise pytest.UsageError(f"--chainsim-seeds: expected N or N:M with N below M, got {text!r}")
     return seeds
@@ -217,14 +219,16 @@ def pytest_runtest_makereport(
         clusters = made[-MOST_SAVED:]
         made.clear()
         culprit: Cluster | None = getattr(call.excinfo.value, "cluster", None)
-        if culprit is not None and not any(each is culprit for each in clusters):
+        if culprit is not None and not any(other is culprit for other in clusters):
             clusters.append(culprit)
         if "chainsim.testing" in sys.modules:
             from chainsim.testing.failure_reports import kept_runs
             from chainsim.testing.false_passes import used_clusters
 
             saved = clusters or used_clusters.last()  # by a test that takes no fixture
-            report.sections.extend(("chainsim", kept_runs.kept(each)) for each in saved)
+            report.sections.extend(
+                ("chainsim", kept_runs.kept(saved_cluster)) for saved_cluster in saved
+            )
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -237,12 +241,14 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object]
 
 
 def _set_current_test(config: pytest.Config, test: str) -> None:
+    """Tells the test kit which test is running ("" for none), if the kit has been imported."""
     if "chainsim.testing" not in sys.modules:
         return
     from chainsim.testing.failure_reports import black_box
     from chainsim.testing.false_passes import used_clusters
 
     used_clusters.begin(test)
+    # The black box is the crash recorder, which prints the replay hint if the process is killed.
     if black_box.begin(test, lambda: _uncaptured(config)):
         config.add_cleanup(black_box.close)
 

@@ -1,4 +1,8 @@
-"""The benchmark of async tests: awaited payments, the same as a script, and an idle hour."""
+"""Benchmarks the test kit's async tests, in which trio tasks await payments in simulated time.
+
+For comparison, it also times an idle hour, and the same payments as a plain scenario (the
+*script*).
+"""
 
 from __future__ import annotations
 
@@ -28,9 +32,10 @@ def payments(count: int) -> Work:
     start_ns, start_wall_ns = wall_clock.cpu_ns(), wall_clock.now_ns()
     net, _ = trio.run(test, clock, count, 0, clock=clock)
     cpu_ns, wall_ns = wall_clock.cpu_ns() - start_ns, wall_clock.now_ns() - start_wall_ns
+    # The test has recorded its payments in a scenario, whose run must have the same digest.
     saved = resolved_toml(net.scenario)
     start_ns = wall_clock.cpu_ns()
-    script = build(load_text(saved), memoise=True).run()  # like the test, it reads each verb
+    script = build(load_text(saved), memoise=True).run()  # parsing counts, as it does in the test
     script_ns = wall_clock.cpu_ns() - start_ns
     if script.digest != net.digest:
         raise BenchmarkFailed("the script did not repeat the test")

@@ -1,4 +1,9 @@
-"""Registry of benchmark rows."""
+"""The list of all *rows* of ``chainsim bench``: named measurements of chainsim's own speed.
+
+A row's description names the unit whose cost it reports. A *decision* is a block of one
+transaction. In rows that end in ``-once``, the validators share one execution of each block
+(``memoise``); in the others, each executes it.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +44,7 @@ Entries = Iterator[tuple[str, BenchEntry]]
 
 
 def _decisions() -> Entries:
+    # The number of validators -> the number of blocks to decide.
     blocks = {4: 200, 16: 50, 32: 20, 64: 8, 128: 2, 256: 2, 512: 1}
     for n, count in blocks.items():
         about = f"one decision, {n} validators, full nodes, fast signatures"
@@ -65,6 +71,7 @@ def _decisions() -> Entries:
 
 
 def _seeds() -> Entries:
+    """Yields the rows that time the search for failures, which makes a run for each seed."""
     yield "explore", BenchEntry("exploring, 4 validators, one seed", partial(others.exploring, 64))
     about = "the same as a whole command"
     yield "explore-command", BenchEntry(about, partial(others.exploring_command, 64))
@@ -100,6 +107,7 @@ def _transactions() -> Entries:
 
 
 def _holders() -> Entries:
+    """Yields the rows that time a retail bond with many holders."""
     for count in (10_000, 100_000, MILLION):
         about = f"one of {count:,} holders: subscription, coupon, redemption; each executes"
         work, huge = partial(retail.life_cycle, count), count == MILLION
@@ -112,6 +120,7 @@ def _holders() -> Entries:
 
 
 def _logs() -> Entries:
+    """Yields the rows that time the replay of a payment system's log from a CSV file."""
     for count in (7_000, 70_000, 210_000, 700_000):
         about = f"one of {count:,} payments of a log, 200 a virtual second, files included"
         yield f"log-{count}", BenchEntry(about, partial(day_log.replay, count, 200), long=True)
@@ -161,5 +170,5 @@ ENTRIES: Final = dict(
 
 def default_rows(*, long: bool) -> tuple[str, ...]:
     """The rows to measure if none is named, with or without the long ones."""
-    unnamed = {name: it for name, it in ENTRIES.items() if not it.needs_name}
-    return tuple(name for name, it in unnamed.items() if long or not it.long)
+    unnamed = {name: entry for name, entry in ENTRIES.items() if not entry.needs_name}
+    return tuple(name for name, entry in unnamed.items() if long or not entry.long)

@@ -65,6 +65,7 @@ def replay(count: int, per_s: int) -> Work:
     second: reading the file, the run with all checks, and writing the run folder."""
     account = '{{ id = "bank-{0}/cash", owner = "bank-{0}", balance = ["{1} EUR"] }}'
     text = SCENARIO.format(
+        # The payments fill 10 of the day's 24 hours, so the day lasts 2.4 times as long as they do.
         day_ms=count * 2400 // per_s,
         parties=", ".join(f'{{ id = "bank-{n}", role = "dealer" }}' for n in range(BANKS)),
         accounts=", ".join(account.format(n, OPENING_CENTS // 100) for n in range(BANKS)),

@@ -78,10 +78,11 @@ def funded_genesis(accounts: int) -> Genesis:
 
 def blocks(genesis: Genesis, accounts: int, height: int) -> list[Batch]:
     """Builds benchmark blocks after ``height``, with transfers spread over all accounts."""
-    found = []
+    batches = []
     for block in range(height, height + BLOCKS):
         requests = []
         for number in range(block * PER_BLOCK + 1, (block + 1) * PER_BLOCK + 1):
+            # Two primes scatter the transfers over the accounts, without random numbers.
             source, target = number * 7919 % accounts, number * 104_729 % accounts
             if target == source:
                 target = (target + 1) % accounts
@@ -90,5 +91,5 @@ def blocks(genesis: Genesis, accounts: int, height: int) -> list[Batch]:
             request = Request(genesis.hash, 0, "d", number, operation, _KEY)
             assert request.digest  # Caches the digest, as admission to the mempool does.
             requests.append(request)
-        found.append(Batch(block + 1, tuple(requests)))
-    return found
+        batches.append(Batch(block + 1, tuple(requests)))
+    return batches

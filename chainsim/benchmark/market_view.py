@@ -17,7 +17,8 @@ NEVER_NS: Final = 1 << 62
 
 
 def frames(hour: int) -> Work:
-    """Times the frames of one hour of ``national-day`` at 200 by 60, without the simulation."""
+    """Times the drawing of frames of 200 by 60 cells during one hour of the scenario
+    ``national-day``. The simulation between the frames is not counted."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
 

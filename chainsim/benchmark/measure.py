@@ -82,6 +82,7 @@ def _rounded(value: float) -> float:
 
 def empty_heap_loop(events: int = HEAP_EVENTS) -> int:
     """Times a heap-based event loop with no handlers; returns events per CPU second."""
+    # An entry is (time, priority, number, payload). The prime 7919 scatters the times.
     heap: list[tuple[int, int, int, None]] = []
     for number in range(HEAP_DEPTH):
         heappush(heap, (number * 7919 % HEAP_DEPTH, 3, number, None))

@@ -1,6 +1,7 @@
 """Benchmarks of a complete simulated network: PBFT, ledger, durable log, checks and trace.
 
-A *decision* is a block of one transaction.
+A *decision* is a block of one transaction. With ``memoise``, the validators share one execution of
+each block. "Fast" signatures are a cheap stand-in for Ed25519.
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
 """Benchmarks of sweeps, standalone ledger execution and command start-up.
 
-The ``explore`` rows run ``explore-base`` with all checks and the specification. An external
-protocol gets its events one at a time, since each answer may change what comes next.
+A *sweep* searches for failures: it runs a base scenario once for each seed, with faults that a
+*strategy* chooses. The ``explore`` rows sweep ``explore-base`` with all checks, including the
+optional ones (``ON_REQUEST``). A protocol in another process, such as etcd's raft, gets its events
+one at a time, since each answer may change what comes next.
 """
 
 from __future__ import annotations
@@ -53,7 +55,8 @@ def exploring_etcd(seeds: int) -> Work:
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     before_ns = wall_clock.children_cpu_ns()
     work = _timed_sweep(Job(base=base, strategy="random", model=model), seeds, "seeds")
-    commands.revoke()  # a child's time counts once it has ended, so its warm-up is included
+    # A child's CPU time is known only once it has ended, so end them. It includes the warm-up.
+    commands.revoke()
     child_ns = wall_clock.children_cpu_ns() - before_ns
     detail = {**work.detail, "child_ms": child_ns // 10**6}
     return msgspec.structs.replace(work, detail=detail)
@@ -76,16 +79,16 @@ def exploring_ledger(seeds: int) -> Work:
 
 def _timed_sweep(job: Job, seeds: int, unit: str) -> Work:
     run_chunk(job, 0, 2)  # Warm up, so that lazy loading is not timed.
-    found = sweep(job, 0, seeds, Here())
-    if found.failures:
-        raise BenchmarkFailed(f"seed {found.first_failure} of {job.base.name} breaks a property")
+    totals = sweep(job, 0, seeds, Here())
+    if totals.failures:
+        raise BenchmarkFailed(f"seed {totals.first_failure} of {job.base.name} breaks a property")
     return Work(
         unit=unit,
-        count=found.transactions or found.runs,
-        cpu_ns=found.busy_ns,
-        wall_ns=found.wall_ns,
-        delivered=found.deliveries,
-        detail={"median_deliveries": found.median_deliveries, "digest": found.digest[:16]},
+        count=totals.transactions or totals.runs,
+        cpu_ns=totals.busy_ns,
+        wall_ns=totals.wall_ns,
+        delivered=totals.deliveries,
+        detail={"median_deliveries": totals.median_deliveries, "digest": totals.digest[:16]},
     )
 
 

@@ -70,10 +70,12 @@ class Replicas:
             to, message = in_flight.popleft()
             self.delivered += 1
             replica = replicas[to]
+            # `count` is the fast path for votes. A negative result asks for the full handler.
             if replica.count(message, now_us) < 0:
                 self._apply(to, now_us, replica.handle(Receive(now_us, message)))
 
     def _apply(self, id_: NodeId, now_us: int, effects: list[Effect]) -> None:
+        """Carries out a replica's effects: queues its messages, and confirms each decided block."""
         for effect in self._hosts[id_].apply(now_us, effects):
             kind: Any = type(effect)
             if kind is Broadcast:
@@ -82,8 +84,8 @@ class Replicas:
                 self._in_flight.append((effect.to, effect.message))  # type: ignore[attr-defined]
             elif kind is Deliver:
                 self.executed += 1
-                at = effect.sequence  # type: ignore[attr-defined]
-                state = CheckpointState(at, ZERO_DIGEST, ZERO_DIGEST, 0, self._members)
+                sequence = effect.sequence  # type: ignore[attr-defined]
+                state = CheckpointState(sequence, ZERO_DIGEST, ZERO_DIGEST, 0, self._members)
                 self._apply(id_, now_us, self._replicas[id_].handle(Executed(now_us, state)))
 
 

@@ -15,6 +15,7 @@ from chainsim.benchmark.network import timed_run
 from scenarios import loader
 
 PAGE: Final = 500
+"""The number of holders that one transaction allots to or pays."""
 
 SCENARIO: Final = """
 schema = 1
@@ -85,6 +86,7 @@ balance = [
 def life_cycle(holders: int, sent_by: str = "custodian", *, memoise: bool) -> Work:
     """Times the sale, coupon and redemption of a bond with ``holders`` holders, including loading
     and checks. With ``memoise``, the four validators share block execution."""
+    # A business day is compressed to this many seconds; more holders need a longer one.
     day = 20 + holders // 250
     text = SCENARIO.format(
         holders=holders,
@@ -92,7 +94,7 @@ def life_cycle(holders: int, sent_by: str = "custodian", *, memoise: bool) -> Wo
         day=day,
         duration=4 * day,
         page=PAGE,
-        pages=-(-holders // PAGE),
+        pages=-(-holders // PAGE),  # rounded up
         redeem_after=day // 2,
     )
     stopwatch = Stopwatch()

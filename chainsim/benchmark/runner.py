@@ -1,4 +1,5 @@
-"""Runs each benchmark row in a subprocess, and encodes and reads saved results."""
+"""Runs each row (measurement) of ``chainsim bench`` in a subprocess, and saves and reads
+results."""
 
 from __future__ import annotations
 
@@ -33,7 +34,7 @@ class NotSaved(Exception):
 
 def measured(name: str) -> BenchRow:
     """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
-    done = subprocess.run(
+    process = subprocess.run(
         [*own_python.PYTHON, "-m", "chainsim.benchmark", name],
         env=own_python.environment(),
         capture_output=True,
@@ -41,9 +42,9 @@ def measured(name: str) -> BenchRow:
         errors="replace",
         check=False,
     )
-    if done.returncode:
-        raise BenchmarkFailed(f"row {name}: {done.stderr.strip()[-500:]}")
-    return decode_json(done.stdout, BenchRow)
+    if process.returncode:
+        raise BenchmarkFailed(f"row {name}: {process.stderr.strip()[-500:]}")
+    return decode_json(process.stdout, BenchRow)
 
 
 def encoded(rows: tuple[BenchRow, ...]) -> bytes:

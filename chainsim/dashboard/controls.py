@@ -1,4 +1,9 @@
-"""The actions that change a watched run or save it: live faults, their menus, and undo."""
+"""The dashboard's actions that change the watched run or save it: faults, their menus, and undo.
+
+A *live fault* is one that the user injects while watching, such as the crash of the selected
+validator. The base class ``Display`` holds the selection, the open overlay and the footer's
+message.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +60,7 @@ class Controls(Display):
         """Starts or ends a fault on the selected validator or party, or on a city."""
         if self._forbidden():
             return
+        # The cached frames of later times would show a run without this change.
         self._history.forget(self.run.now_us + 1)
         try:
             self.say(self._faults.switch(choice, self._node()))
@@ -68,9 +74,11 @@ class Controls(Display):
         self.say(f"undone: {last}" if last else "nothing to undo")
 
     def _forbidden(self) -> bool:
+        """Whether the run accepts no faults at present. If so, the footer shows the reason."""
         if self.recorded:
             self.say("a replay accepts no faults: use run NAME --live")
         elif self.run.over:
+            # A run of real processes can't be rewound with the keys g and p.
             self.say("the run is over" + ("" if self.run.REAL else ": go back first (g, p)"))
         else:
             return False

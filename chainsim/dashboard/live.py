@@ -37,7 +37,7 @@ from chainsim.support.system.signals import (
 
 FRAME_NS: Final = 66_000_000
 """Minimum interval between frames."""
-SHARE: Final = 9
+SIMULATION_SHARE: Final = 9
 """Ratio of simulation time to drawing time when running at full speed."""
 SLICE_NS: Final = 15_000_000
 """Maximum interval between polls for keys and signals."""
@@ -53,12 +53,13 @@ SIGNALS: Final = (*QUIT_SIGNALS, *RESIZE, *SUSPEND, *RESUME)
 def watch(app: App) -> None:
     """Shows a run until the user quits, then restores the terminal."""
     # Closing the terminal ends the dashboard, but the run folder must still be written.
-    before = {number: signal.signal(number, signal.SIG_IGN) for number in HANG_UP}
+    old_handlers = {number: signal.signal(number, signal.SIG_IGN) for number in HANG_UP}
     gc.collect()
     with opened() as terminal, gc_disabled():
         event_loop.run(Watcher(app, terminal).run)
+    # If the terminal is gone, hang-ups stay ignored.
     if not app.gone:
-        for number, handler in before.items():
+        for number, handler in old_handlers.items():
             signal.signal(number, handler)
 
 
@@ -83,20 +84,24 @@ class Watcher:
                 nursery.cancel_scope.cancel()
 
     async def _play(self) -> None:
+        """Alternates between drawing a frame and advancing the run, until the user quits."""
         app = self._app
         app.player.start()
-        next_frame_ns, before_ns = 0, 1 << 62
+        # The first frame has no predecessor, so a huge cost stands in for that one's.
+        next_frame_ns, last_cost_ns = 0, 1 << 62
         while not app.leaving:
             now_ns = wall_clock.now_ns()
             if now_ns >= next_frame_ns or self._wake.is_set():
                 self._wake = trio.Event()
                 self._draw()
                 cost_ns = wall_clock.now_ns() - now_ns
-                share = SHARE if app.player.unpaced() else 2
-                # One costly frame, which has read the run's tables, must not freeze the screen.
-                next_frame_ns = now_ns + max(FRAME_NS, cost_ns + min(cost_ns, before_ns) * share)
-                before_ns = cost_ns
+                share = SIMULATION_SHARE if app.player.unpaced() else 2
+                # The run gets `share` times the cost of a frame. The cheaper of the last two
+                # frames counts, so that a single costly one doesn't freeze the screen.
+                next_frame_ns = now_ns + max(FRAME_NS, cost_ns + min(cost_ns, last_cost_ns) * share)
+                last_cost_ns = cost_ns
             if app.player.idle() or app.holds_clock():
+                # Virtual time stands still. Afterwards, `start` restarts the player's pacing.
                 with trio.move_on_after(IDLE_FRAME_S):
                     await self._wake.wait()
                 app.player.start()
@@ -104,6 +109,7 @@ class Watcher:
             deadline_ns = min(next_frame_ns, wall_clock.now_ns() + SLICE_NS)
             app.tick(deadline_ns)
             left_ns = next_frame_ns - wall_clock.now_ns()
+            # Sleep until the next frame only if the run has a set speed and keeps up with it.
             if app.player.unpaced() or app.player.is_behind or left_ns <= 0:
                 await trio.lowlevel.checkpoint()
             else:
@@ -129,6 +135,7 @@ class Watcher:
             keys: list[str] = []
             with trio.move_on_after(ESCAPE_S) as scope:
                 await self._terminal.wait_readable()
+            # If no byte has followed an Escape in time, the user pressed the Escape key itself.
             if scope.cancelled_caught:
                 keys = reader.flush()
                 if not keys:

@@ -1,4 +1,8 @@
-"""The command ``show``: a page of ``chainsim show`` for the present state of a live run."""
+"""The ``show`` command of the dashboard's prompt, as in ``:show bank-a``.
+
+It gives the same page as ``chainsim show`` gives for a finished run (a party, an asset, a block),
+but for the present state of the run that is being watched.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +23,8 @@ from scenarios.syntax.typed_line import unquoted
 
 
 def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
-    """The page that the words after ``show`` name. ``--all`` lifts the limit on its lists.
-    Raises ``Refused`` with the nearest names."""
+    """Builds the page that the words ``typed`` after ``show`` name; ``--all`` shows its lists in
+    full. For an unknown name, raises ``Refused`` with the most similar names."""
     name = " ".join(unquoted(word) for word in typed if word != "--all")
     info = run.model.info
     present = Present(run.now_us, info.clock, fork, {node.id: node.name for node in info.nodes})

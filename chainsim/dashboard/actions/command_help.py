@@ -1,4 +1,9 @@
-"""The help at the ``:`` prompt: completions, and the form and examples of each command."""
+"""The help at the dashboard's ``:`` prompt: completions, and each command's form and examples.
+
+A command is mostly a fault, such as ``crash node=v1``, or a *verb*: an action on the ledger, such
+as ``pay 10 USD from a to b``. Its *form* is its usage line, in which *placeholders* such as
+``PARTY`` stand for values.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +28,7 @@ from scenarios.verbs.table import VERBS
 
 
 def _placeholder(verb: VerbKind, key: str) -> str:
+    """The placeholder that follows ``key`` in a verb's form. The verb's name is the first key."""
     if key == verb.name:
         return verb.subject
     if key == "as":
@@ -31,10 +37,10 @@ def _placeholder(verb: VerbKind, key: str) -> str:
 
 
 def _values(run: LiveRun) -> dict[str, list[str]]:
-    """The possible values of placeholders, including the newcomers of the run."""
+    """Maps each placeholder to its possible values, including nodes and parties that join later."""
     genesis, entrants = run.simulation.genesis, newcomers(run.scenario)
     names = Names(genesis) if run.REAL else run.recording.live.planner.names
-    seated = run.model.committee.ids
+    validators = run.model.committee.ids
     nodes = [*(node.id for node in run.model.info.nodes), *entrants.nodes]
     new_accounts = filter(names.is_taken, (f"{party}/cash" for party in names.joins_us))
     return {
@@ -42,12 +48,14 @@ def _values(run: LiveRun) -> dict[str, list[str]]:
         "SERIES": list(names.series),
         "PARTY": list(names.roles),
         "ACCOUNT": [*(account.id for account in genesis.accounts), *new_accounts],
+        # A VASP is a virtual asset service provider.
         "EXCHANGE": [party for party, role in names.roles.items() if role == "vasp"],
-        "VALIDATOR": [*seated, *entrants.nodes],
-        "CANDIDATE": [name for name in (*nodes, *names.roles) if name not in seated],
+        "VALIDATOR": [*validators, *entrants.nodes],
+        "CANDIDATE": [name for name in (*nodes, *names.roles) if name not in validators],
         "NODE": ["primary", *nodes, *entrants.parties, *run.simulation.clients.values()],
         "FAULT": [fault.kind for fault in run.scenario.faults],
         "ROLE": list(NEW_ROLES),
+        # "noc" is a no-objection certificate, which precedes a full licence.
         "LICENCE": ["noc", "full"],
         "BEHAVIOUR": list(BEHAVIOURS),
     }
@@ -60,6 +68,7 @@ def _last_command(text: str) -> list[str]:
     if not typed:
         return []
     kind = command_named(typed[0])
+    # `VERB_OF` maps the kinds of fault that are carried out as verbs to those verbs.
     return [VERB_OF.get(kind, kind), *typed[1:]]
 
 
@@ -70,7 +79,9 @@ def words_after(run: LiveRun, text: str) -> list[str]:
         return [f"{command} " for command in COMMANDS]
     kind, last, values = typed[0], typed[-1], _values(run)
     if verb := VERBS.get(kind):
+        # A field that is named after a Python keyword ends in an underscore, as `from_` does.
         keys = [field.rstrip("_") for field in verb.fields]
+        # After a key comes its value. Anywhere else, another key may follow.
         if last in (kind, "node", *keys):
             placeholder = _placeholder(verb, kind if last == "node" else last)
             accounts = values["ACCOUNT"] if placeholder == "PARTY" else []
@@ -95,18 +106,18 @@ def words_after(run: LiveRun, text: str) -> list[str]:
 
 
 def examples(run: LiveRun, text: str) -> list[str]:
-    """The form, an example and the possible values of the command that ``text`` ends in, or else
-    examples of the most useful commands."""
+    """The lines of help for the command that is being typed at the end of ``text``: its form, an
+    example and the possible values. Without a known command, examples of the most useful ones."""
     ids = run.model.committee.ids
-    samples = {} if run.REAL else _verb_examples(run.simulation)
+    example_arguments = {} if run.REAL else _verb_examples(run.simulation)
     half = max(1, len(ids) // 2)
-    samples["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
-    samples["crash"] = f"node={ids[-1]} for=10s"
+    example_arguments["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
+    example_arguments["crash"] = f"node={ids[-1]} for=10s"
     kind, *_ = _last_command(text) or [""]
     if not (form := _form(kind)):
-        useful = [name for name in ("pay", "partition", "crash") if name in samples]
-        return [*(f"{name} {samples[name]}" for name in useful), "heal", "show parties"]
-    lines = [form, f"{kind} {samples[kind]}"] if kind in samples else [form]
+        useful = [name for name in ("pay", "partition", "crash") if name in example_arguments]
+        return [*(f"{name} {example_arguments[name]}" for name in useful), "heal", "show parties"]
+    lines = [form, f"{kind} {example_arguments[kind]}"] if kind in example_arguments else [form]
     values = {
         name: capped(dict.fromkeys(known), MAX_LISTED)
         for name, known in _values(run).items()
@@ -156,8 +167,11 @@ def _verb_examples(run: Setup) -> dict[str, str]:
     owners = {account.id: account.owner for account in genesis.accounts}
     banks = {party.id for party in genesis.parties if party.role == "dealer"}
     cash = [balance for balance in genesis.balances if balance.asset in genesis.currencies]
+    # Banks sort first, so that the examples use them if there are any.
     cash.sort(key=lambda balance: owners[balance.account] not in banks)
-    parties = list(dict.fromkeys([*(owners[held.account] for held in cash), *owners.values()]))
+    parties = list(
+        dict.fromkeys([*(owners[balance.account] for balance in cash), *owners.values()])
+    )
     if not cash or len(parties) < 2:
         return {}
     payer, payee, amount = parties[0], parties[1], f"10 {cash[0].asset}"

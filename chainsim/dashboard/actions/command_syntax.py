@@ -1,4 +1,8 @@
-"""The language of the ``:`` prompt: its commands, and the fields of a typed verb."""
+"""Parses what the user types at the dashboard's ``:`` prompt.
+
+A line holds commands, separated by semicolons. A *verb* is a command that acts on the ledger, such
+as ``pay 10 USD from a to b``. It becomes the same ``Verb`` as a step in a scenario file does.
+"""
 
 from __future__ import annotations
 
@@ -21,11 +25,13 @@ from scenarios.verbs.table import BUSINESS, GOVERNANCE
 _GROUPS: Final = {
     "business": BUSINESS,
     "governance": GOVERNANCE,
+    # The kinds in `VERB_OF`, such as add-validator, are listed under their verbs instead.
     "faults": [kind for kind in FAULTS if kind not in VERB_OF],
     "other": ("show", "heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
 COMMAND_LIST: Final = tuple(by_group(_GROUPS))
+"""The lines of help that list all commands by group."""
 SYNONYMS: Final = {
     "licence": "license",
     "reinstate": "license",
@@ -35,6 +41,7 @@ SYNONYMS: Final = {
     "kill": "crash",
 }
 _VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
+"""The words that begin a new field of a verb. A field such as ``from_`` is typed as ``from``."""
 
 
 def split_commands(line: str) -> list[str]:
@@ -56,6 +63,8 @@ def unknown_command(word: str) -> Refused:
 
 def read_verb(kind: str, words: list[str]) -> Verb:
     """Reads the words after a verb, such as ``10 USD from a to=b``. Raises ``Refused``."""
+    # Each word is a key, or adds to the value of the latest key. The first key is the verb's name,
+    # so the example gives {"pay": "10 USD", "from": "a", "to": "b"}.
     field = kind
     table: dict[str, Any] = {kind: ""}
     for word in words:

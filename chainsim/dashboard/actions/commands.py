@@ -1,4 +1,10 @@
-"""Executes the commands of the ``:`` prompt, and words the receipts of typed verbs."""
+"""Executes the commands of the dashboard's ``:`` prompt, and describes their results.
+
+A command injects a fault (``crash node=v1``), ends faults (``heal``), or is a *verb*: an action
+such as ``pay 10 USD from a to b``, which sends one or more transactions. The ledger answers each
+with a *receipt*. Every command is added to the run's scenario, so that the run can be saved and
+repeated.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +46,10 @@ from scenarios.workload.verbs import Verbs
 
 
 def execute(run: LiveRun, line: str, leader: str | None) -> str:
-    """Executes a command and returns a message. Raises ``Refused`` for a mistake."""
+    """Executes a command and returns a message for the user. Raises ``Refused`` for a mistake.
+
+    ``leader`` is the validator for which the word ``primary`` stands at present.
+    """
     try:
         message = _dispatch(run, split_line(line) or [""], leader)
     except ScenarioErrors as error:
@@ -63,12 +72,13 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
         return _inject(run, f"{kind} {rest}", leader)
     if kind == "heal":
         return _heal(run, unquoted(rest))
-    if kind in COMMANDS:  # a word for a key, such as undo
+    if kind in COMMANDS:  # such as undo, which the caller handles if it has no arguments
         raise Refused(f"expected nothing after `{kind}`")
     raise unknown_command(words[0])
 
 
 def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
+    """Converts a change of membership or licence, typed in the syntax of a fault, to a verb."""
     # These changes don't heal, so the leader is not their default target: add-validator,
     # remove-validator and revoke-licence must name a node.
     fields = NodeNames.of(run.scenario).in_fault(stated_table(line))
@@ -77,6 +87,7 @@ def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
 
 
 def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
+    """Validates a verb and starts it. Returns a warning about it, or an empty string."""
     kind = typed.kind
     if run.REAL:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
@@ -94,16 +105,19 @@ def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
 
 
 def _inject(run: LiveRun, line: str, leader: str | None) -> str:
+    """Parses and validates a fault, and adds it to the run. Returns a confirmation."""
     scenario, clock = run.continued(), run.model.info.clock
     fault = read_fault_line(line, scenario, run.next_us)
     begins_us = fault.begins_us()
     when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
+    # With `ENDS_THEN`, `at` is the fault's end: a late start lasts from time 0 until then.
     may_boot_again = fault.ENDS_THEN and run.now_us == 0
     if begins_us is not None and begins_us < run.next_us and not may_boot_again:
         raise Refused(f"{fault.kind} would begin in the past, at {when}")
-    is_of_leader = getattr(fault, "node", None) == "primary" and fault.every is None
-    if leader and is_of_leader and fault.makes_hostile() and begins_us == run.next_us:
-        fault = replace(fault, node=leader)  # the selector would cost a dry run to the end
+    hits_leader_once = getattr(fault, "node", None) == "primary" and fault.every is None
+    # Name the leader that becomes Byzantine now. Resolving "primary" would cost a dry run.
+    if leader and hits_leader_once and fault.makes_hostile() and begins_us == run.next_us:
+        fault = replace(fault, node=leader)
     _validate(replace(scenario, faults=(*scenario.faults, fault)))
     run.inject(fault)
     targets = run.model.info.faults[-1].what
@@ -120,11 +134,18 @@ def _validate(scenario: Scenario) -> None:
 def _heal(run: LiveRun, name: str) -> str:
     """Ends all active faults, or those of the kind or the node ``name``."""
     name = name if name == "all" else NodeNames.of(run.scenario).selector(name)
-    hit = {row.index: row.nodes for row in run.model.history.faults}
+    nodes_by_fault = {row.index: row.nodes for row in run.model.history.faults}
+    # These crashes have no end in the scenario, but their nodes run again.
     revived = revived_crashes(run.model.history)
     active = {}
     for index, fault in enumerate(run.scenario.faults):
-        is_meant = name in ("", "all", fault.kind, *fault.selectors(), *hit.get(index, ()))
+        is_meant = name in (
+            "",
+            "all",
+            fault.kind,
+            *fault.selectors(),
+            *nodes_by_fault.get(index, ()),
+        )
         # One microsecond later, so that it includes a fault that was typed in the same pause.
         if is_meant and index not in revived and ended(fault, run.next_us + 1):
             active[index] = kind_of(fault)
@@ -136,7 +157,7 @@ def _heal(run: LiveRun, name: str) -> str:
 
 
 def receipt_block(run: LiveRun) -> BlockRow | None:
-    """The block of the latest typed verb that has one."""
+    """The block that decided the latest typed verb; verbs without a block are skipped."""
     return next(filter(None, (_block_of(run, sent) for sent in run.recording.sent[::-1])), None)
 
 
@@ -147,7 +168,7 @@ def _block_of(run: LiveRun, sent: SentVerb) -> BlockRow | None:
 
 
 def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, str], ...]:
-    """The text and the style of what has become of the latest ``count`` typed verbs."""
+    """Describes the state of each of the latest ``count`` typed verbs, as (text, style)."""
     lines, latest = [], receipt_block(run)
     for verb, sent in zip(run.recording.verbs, run.recording.sent, strict=True):
         # Verbs of one pause are a microsecond apart. Later ones were typed before a rewind.
@@ -159,14 +180,15 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
 
 
 def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
+    # `original.run` tracks the verb's progress through its transactions; `outcome` is its end.
     outcome, original = sent.outcome, sent.original
     if original.run and original.run.candidacy:
         return f"WAITING: {sent.verb.spec.admit} must catch up before its seat is voted", "warn"
     if original.run and original.run.taking_effect:
         return f"WAITING: {unfinished_change(sent.verb)}", "warn"
     if outcome is None and not run.over:
-        done = original.run.succeeded if original.run else 0
-        due_us = original.submissions[min(done, len(original.submissions) - 1)].at_us
+        succeeded = original.run.succeeded if original.run else 0
+        due_us = original.submissions[min(succeeded, len(original.submissions) - 1)].at_us
         state = "WAITING since" if due_us <= run.now_us else "due at"
         hint = " (Space continues)" if is_paused else ""
         return f"{state} {run.model.info.clock.at(due_us)}{hint}", "warn"
@@ -177,8 +199,10 @@ def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]
 
 
 def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
+    """Describes how a verb ended, and in which block."""
     assert sent.original.run is not None
     step = sent.original.run.steps[outcome.position]
+    # `seat` says what became of the node's place in the validator set, if the verb changes one.
     if outcome.seat == "withdrawn":  # An admission's receipt is only that of the registration.
         return "✓ no vote was taken"
     if outcome.receipt is None:
@@ -188,6 +212,7 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
             return "its sender got no receipt"
         return f"✗ {stop_reason(outcome, sent.original.verb, step.plan)} ({outcome.code})"
     block = f"block {outcome.receipt.height}"
+    # A sender's reference makes a verb idempotent: repeating the verb succeeds without effect.
     if outcome.ok and sent.first:
         return f"already done under this reference, in {block}"
     if outcome.ok and outcome.receipt.code == E_DUP:
@@ -196,8 +221,8 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
         return f"✓ ordered in {block}"
     if outcome.ok:
         return f"✓ final in {block}"
-    if short := shortfall(outcome, sent.original.verb, run.model.subjects.units):
-        return f"✗ {short} ({outcome.code}); settled in {block}"
+    if missing_amount := shortfall(outcome, sent.original.verb, run.model.subjects.units):
+        return f"✗ {missing_amount} ({outcome.code}); settled in {block}"
     body = decode_body(step.operation)
     reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)
     return f"✗ {reason}; refused in {block}"

@@ -1,4 +1,6 @@
-"""Faults injected from the dashboard: the menus, and starting and ending a fault.
+"""The faults that a user injects from the dashboard's menus, and how they are started and ended.
+
+A *behaviour* is one way in which a Byzantine validator attacks, such as equivocating.
 
 Choosing an active fault again ends it. To offer another fault, add it to ``LIVE_FAULTS``.
 """
@@ -46,6 +48,7 @@ class LiveFault(msgspec.Struct, frozen=True):
 
 
 def _of(kind: str, **fields: object) -> FaultFactory:
+    """Returns a factory for faults of this kind, with these further fields."""
     return lambda node, at_us: FAULTS[kind](**{"node": node, "at": at_us, **fields})  # type: ignore[arg-type]
 
 
@@ -57,6 +60,7 @@ LIVE_FAULTS: Final[tuple[LiveFault, ...]] = (
     ISOLATE,
     LiveFault("r", "restart: the process ends and boots again", _of("restart")),
     LiveFault("p", "pause: the process is frozen", _of("pause")),
+    # Factors are in parts per million (PPM).
     LiveFault("s", "slow: its CPU takes 100 times as long", _of("slow", factor=100 * PPM)),
     LiveFault(
         "d", "slow disk: an fsync takes 100 times as long", _of("slow-fsync", factor=100 * PPM)
@@ -76,6 +80,7 @@ def market_faults(scenario: Scenario) -> tuple[LiveFault, ...]:
     """The menu of the market view: faults of the selected party, and of each whole city."""
     cities = selectable_cities(scenario)
     choices = [(kind, city) for kind in ("crash", "isolate") for city in cities]
+    # The cities' entries get the keys 1 to 9, then A to Z.
     of_cities = (
         LiveFault(key, f"{kind} {city_name(city)}: all its validators and parties", _of(kind), city)
         for key, (kind, city) in zip(digits[1:] + ascii_uppercase, choices, strict=False)
@@ -110,6 +115,7 @@ def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
     return tuple(
         msgspec.structs.replace(entry, label=protocol.say(entry.label))
         for kind, entry in entries
+        # The messages of an opaque protocol can't be parsed, so no behaviour can read them.
         if not (protocol.opaque and kind.READS_MESSAGES)
     )
 
@@ -138,6 +144,7 @@ class FaultSwitch:
         if index is not None:
             run.end_live(index)
             return f"{kind_of(fault)} of {name} ends at {when}"
+        # The keys for crash and isolate also end such a state if the scenario has caused it.
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
             self._start(node, at_us)
             return f"{name} boots at {when}"
@@ -150,6 +157,7 @@ class FaultSwitch:
         """Find a fault that was injected from the dashboard, has no end yet, and differs from
         ``fault`` only in start time. Return its index in the scenario's faults, or None."""
         run = self._run
+        # Newest first. The list begins with the faults of the scenario file, `run.given`.
         for index in range(len(run.scenario.faults) - 1, len(run.given) - 1, -1):
             known = run.scenario.faults[index]
             endless = known.until is None and known.length_us() is None
@@ -168,12 +176,13 @@ class FaultSwitch:
         run = self._run
         if not run.simulation.world.network.hosts[node].rules:
             return False
-        hitting = {row.index for row in run.model.history.faults if node in row.nodes}
+        faults_on_node = {row.index for row in run.model.history.faults if node in row.nodes}
+        # Collect the active cuts that don't repeat: the node's own, and every partition.
         cuts = []
         for row in run.model.history.faults:
             fault = run.scenario.faults[row.index]
             is_cut = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
-            if is_cut and (row.index in hitting or isinstance(fault, Partition)):
+            if is_cut and (row.index in faults_on_node or isinstance(fault, Partition)):
                 cuts.append(row.index)
         if cuts:
             run.end_live(*cuts)
@@ -187,6 +196,7 @@ class FaultSwitch:
         if declared(scenario).fault_model == "crash":
             words = ": outside the fault model, which has only crashes; safety may break"
             return words if fault.exceeds_crash_model() else ""
+        # A control run is one that exceeds the tolerated faults, and so may violate safety.
         for members, _ in committees(scenario):
             count = hostile_count(scenario, members)[0]
             tolerated = max_faulty(len(members), declared(scenario).fault_bound)

@@ -1,4 +1,8 @@
-"""Saves a dashboard run, with the added faults and verbs, as a scenario that reproduces it."""
+"""Saves a dashboard run as a scenario file that reproduces it.
+
+The file includes the faults and the *verbs* (actions such as ``pay``) that the user added while
+watching. Two runs are identical if they have the same *digest*, the hash of all their events.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ def save_as(run: LiveRun, path: Path) -> None:
 
 
 def promise(run: LiveRun) -> str:
-    """A clause on how far a run of the saved file repeats this one."""
+    """Says how closely the saved file repeats this run, as the end of "run FILE ..."."""
     if run.REAL:
         return "has the same faults"
     if run.result is not None and run.result.ended != "interrupted":
@@ -55,24 +59,27 @@ def _file_text(run: LiveRun) -> str:
 
 
 def _header(run: LiveRun) -> str:
+    """The comments at the top of the file: what the user added, and how the run ended."""
     lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
-    at = partial(run.model.info.clock.at, exact=True)
-    done = planned(run.live_faults, 0)
-    if done:
+    show_time = partial(run.model.info.clock.at, exact=True)
+    injected = planned(run.live_faults, 0)
+    if injected:
         lines.append("# Injected live (the last faults listed below):")
     else:
         lines.append("# No faults were injected live.")
-    for fault in done:
-        begins = "on an event" if fault.from_us is None else at(fault.from_us)
-        ends = "to the end" if fault.until_us is None else f"until {at(fault.until_us)}"
+    for fault in injected:
+        begins = "on an event" if fault.from_us is None else show_time(fault.from_us)
+        ends = "to the end" if fault.until_us is None else f"until {show_time(fault.until_us)}"
         lines.append(f"#   {begins}: {fault.kind} {fault.what}, {ends}")
-    lines += [f"# Typed at {at(verb.at or 0)}: {verb}" for verb in run.recording.verbs]
+    lines += [f"# Typed at {show_time(verb.at or 0)}: {verb}" for verb in run.recording.verbs]
     lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
     if run.saved_end_us is not None:
-        lines.append(f"# It ends at {at(run.saved_end_us)}; raise `duration` to play later steps.")
+        lines.append(
+            f"# It ends at {show_time(run.saved_end_us)}; raise `duration` to play later steps."
+        )
     elif run.result is None or run.result.ended == "interrupted":
-        lines.append(f"# Written at {at(run.now_us)}, before the run was over.")
+        lines.append(f"# Written at {show_time(run.now_us)}, before the run was over.")
     else:
-        lines.append(f"# The run was over ({run.result.ended}) at {at(run.now_us)}.")
+        lines.append(f"# The run was over ({run.result.ended}) at {show_time(run.now_us)}.")
         lines.append(f"# Digest: {run.result.digest}")
     return "\n".join(lines) + "\n\n"

@@ -1,4 +1,10 @@
-"""Keeps the dashboard's selection, overlays and messages, and draws them as frames."""
+"""Keeps the state of the dashboard's user interface, and assembles each frame from the panels.
+
+The Tab key cycles through *views*. The opening view has a fixed grid; the market and consensus
+views are arranged by ``layout``. An *overlay*, such as the help, replaces all panels. The *lanes*
+are the validators' timelines. A *ballot* is the voting on one block in one consensus view, and is
+shown as a table or as a *waterfall* of bars. A *verb* is a typed action such as ``pay``.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +46,9 @@ MESSAGE_NS: Final = 8_000_000_000
 MIN_PANEL_ROWS: Final = 3
 """A footer that would leave fewer rows covers the panels instead of shrinking them."""
 LOG_STEP: Final = 10
+"""The lines by which one key press scrolls the event log."""
 ROWS_PER_RECEIPT: Final = 15
+"""The footer shows the result of one typed verb for each this many rows of the screen."""
 ZOOM_FACTOR: Final = 3
 MIN_ZOOM_US: Final = 50_000
 """The shortest time that the lanes cover, which is about that of one block."""
@@ -52,6 +60,8 @@ class Display:
     def __init__(
         self, run: LiveRun, speed: int | None, replay: Callable[[LiveRun], Statement] | None
     ) -> None:
+        """``speed`` is the playback speed. ``replay`` is given only for a recorded run, and says
+        whether the run still matches its recording."""
         self.run: Final = run
         self.player: Final = Player(run, speed, self.say)
         self.recorded: Final = replay is not None
@@ -64,6 +74,7 @@ class Display:
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
         self._chosen: tuple[Sequence, View] | None = None
+        """The block and view of the selected ballot; None follows the run."""
         self._zoom_us: int | None = None
         self._shows_votes = False
         self._shows_block = True
@@ -78,9 +89,12 @@ class Display:
         self._menu: tuple[LiveFault, ...] = ()
         self._prompt: Prompt | None = None
         self._filter = ""
+        """The text for which the event log is filtered."""
         self._log_back = 0
+        """The number of lines by which the event log is scrolled back."""
         self._history_page = 0
         self._first_nodes: Final = len(run.model.info.nodes)
+        """The number of nodes at the start. The grid keeps its places when more join."""
         self._shows_grid = True
         """Whether the latest frame was one of the opening view's grid."""
         self._message = ""
@@ -107,6 +121,7 @@ class Display:
         return self.tab == "market"
 
     def _node(self) -> str:
+        """The id of the selected party in the market view, or else of the selected validator."""
         if self._shows_market and self._party:
             return self._party
         return self.run.model.info.nodes[self._selected_row].id
@@ -125,12 +140,12 @@ class Display:
 
     def select_block(self, step: int) -> None:
         """Shows the next (1) or previous (-1) ballot. After the last, the table follows the run."""
-        ballot, places = self.scene().ballot, self.run.model.ballots.places()
+        ballot, ballot_keys = self.scene().ballot, self.run.model.ballots.places()
         if ballot is None:
             self.say("no block has been proposed yet")
             return
-        index = max(0, places.index((ballot.block.sequence, ballot.view)) + step)
-        self._chosen = places[index] if index < len(places) else None
+        index = max(0, ballot_keys.index((ballot.block.sequence, ballot.view)) + step)
+        self._chosen = ballot_keys[index] if index < len(ballot_keys) else None
 
     def toggle_votes(self) -> None:
         """Switches between a block's waterfall and its table of votes."""
@@ -190,7 +205,7 @@ class Display:
         elif shown_us * ZOOM_FACTOR < self.run.now_us:
             self._zoom_us = shown_us * ZOOM_FACTOR
         else:
-            self._zoom_us = NEVER_US  # also as the run goes on
+            self._zoom_us = NEVER_US  # unbounded, so it covers the whole run as that grows
 
     def scroll(self, pages: int) -> None:
         """Turns the history or the events to older pages, or back if ``pages`` is negative."""
@@ -211,22 +226,24 @@ class Display:
             return [(0, 0, width, ((words, ""),))]
         scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
         grid = grid_of(width, height, self._first_nodes)
-        # The events and a selected block that the grid has no place for bring the consensus panels.
+        # The opening view gives way to an overlay, to the filtered event log, and to a selected
+        # block for which its grid has no place.
         is_displaced = self._overlay or scene.filter or (scene.chosen and not grid.has_waterfall)
         self._shows_grid = self.tab == scene.info.tabs[0] and not is_displaced
         bottom = footer(scene, width, closes_frame=self._shows_grid)[1 - height :]
+        # A rewind executes the run again from its start. Meanwhile, show a cached frame.
         goal = self.run.goal
         if not self._overlay and goal is not None and goal.back:
-            before = self._history.nearest(goal.at_us, (width, height))
-            if before is not None:
-                preview = self._rewind_preview(*before, scene, width)
+            cached = self._history.nearest(goal.at_us, (width, height))
+            if cached is not None:
+                preview = self._rewind_preview(*cached, scene, width)
                 return _with_footer(preview, bottom, width, height)
         top = [header(scene, width), *tiles(scene, grid.tile_widths, has_asides=grid.has_asides)]
         top.append(cause(scene, width))
-        found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
+        frame: list[Cell] = [(0, y, width, line) for y, line in enumerate(top)]
         # A prompt covers the panels, so that they keep their place when it opens.
-        closed = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
-        end = min(height - 1, max(height - len(closed), len(top) + MIN_PANEL_ROWS))
+        plain_footer = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
+        end = min(height - 1, max(height - len(plain_footer), len(top) + MIN_PANEL_ROWS))
         if self._shows_grid:
             body = opening_view(
                 scene,
@@ -241,10 +258,10 @@ class Display:
             self._shows_block = any(place.panel == "votes" for place in places)
         for place in places:
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
-            found += [(place.x, y, place.width, one) for y, one in enumerate(rows, place.y)]
+            frame += [(place.x, y, place.width, line) for y, line in enumerate(rows, place.y)]
         if not self._overlay and goal is None:
-            self._history.keep(scene.now_us, (width, height), found.copy())
-        return _with_footer(found, bottom, width, height)
+            self._history.keep(scene.now_us, (width, height), frame.copy())
+        return _with_footer(frame, bottom, width, height)
 
     def _rewind_preview(
         self, at_us: int, frame: list[Cell], scene: Scene, width: int
@@ -254,6 +271,7 @@ class Display:
         words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
         words += f"executing again: {clock.at(scene.now_us)}"
         top: Cell = (0, 0, width, row(span(cells(words, width), "selected")))
+        # A cell is (x, y, width, row); `top` replaces the cached row at y = 0.
         return [top, *(cell for cell in frame if cell[1])]
 
     def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
@@ -280,6 +298,7 @@ class Display:
         running = [node.id for node in probe.nodes if node.up]
         sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
         service, is_idle = run.service(), player.idle()
+        # Measuring the figures is slow, so it is done only if the screen shows them.
         has_figures = run.over or self.tab == "consensus" or bool(self._chosen or self._filter)
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
@@ -333,5 +352,5 @@ class Display:
 def _with_footer(frame: list[Cell], rows: list[Row], width: int, height: int) -> list[Cell]:
     """Puts the footer's rows at the bottom of a frame, over any others."""
     top = height - len(rows)
-    below = [(0, y, width, one) for y, one in enumerate(rows, top)]
+    below = [(0, y, width, line) for y, line in enumerate(rows, top)]
     return [cell for cell in frame if cell[1] < top] + below

@@ -1,7 +1,14 @@
-"""The fixed places of the opening view, and the frame around its panels.
+"""Lays out the view with which the dashboard opens, and draws the border around its panels.
 
-Places depend only on the terminal's size and the first number of validators. On a screen below 80
-by 24, the lower boxes go first, and then the charts.
+From top to bottom, it has:
+
+- the top line, four *tiles* with the main figures, and a line on the *cause* of any trouble;
+- a *lane* (timeline) for each validator, the time axis, and two charts;
+- *bands* of boxes: history and tokens, the *waterfall* (a bar for each validator's progress with
+  one block), and the latest blocks and deals.
+
+Places depend only on the terminal's size and the initial number of validators. On a screen below 80
+by 24, the boxes are dropped first, and then the charts.
 """
 
 from __future__ import annotations
@@ -16,6 +23,7 @@ from chainsim.dashboard.panels.rows import Row, row, span, spread
 from chainsim.dashboard.panels.time_axis import time_axis
 
 STANDARD: Final = (80, 24)
+"""The (columns, rows) of a standard terminal."""
 WIDE: Final = (120, 34)
 """From this size on, tiles have a further line, and blocks and trades are listed."""
 LARGE: Final = (160, 48)
@@ -41,7 +49,9 @@ class Grid(NamedTuple):
 
     tile_widths: tuple[int, ...]
     has_asides: bool
+    """Whether each tile has a further line of detail."""
     columns: Columns
+    """The widths of the columns in a validator's row."""
     lane_rows: int
     chart_rows: int
     bands: list[Band]
@@ -55,22 +65,26 @@ def grid_of(width: int, height: int, nodes: int) -> Grid:
     """The grid for a terminal, and for a run that begins with this many ``nodes``."""
     is_wide = width >= WIDE[0] and height >= WIDE[1]
     inner = width - 2
-    # The top line, the tiles, the cause, the validators' title, the axis and the keys are fixed.
+    # Nine rows are fixed: top line, tiles, cause, the validators' title, the axis and the keys.
+    # On a wide screen, the tiles take one more.
     free = height - 9 - is_wide
-    lower = 0 if height < STANDARD[1] else 2 * BOX_ROWS + 2 if is_wide else BOX_ROWS
+    box_rows = 0 if height < STANDARD[1] else 2 * BOX_ROWS + 2 if is_wide else BOX_ROWS
     waterfall = 0
     if width >= LARGE[0] and height >= LARGE[1]:
         waterfall = min(nodes + 2, MAX_WATERFALL_ROWS)
-    free -= lower + waterfall
+    free -= box_rows + waterfall
+    # The lanes come first, but leave two rows to the charts unless space is very short.
     lane_rows = min(nodes, free - 2 if free > BOX_ROWS else free)
     spare = free - lane_rows
     chart_rows = spare if spare > 1 else 0
-    if lower:
+    # Charts and boxes share the spare rows. Without boxes, the lanes get what the charts leave.
+    if box_rows:
         chart_rows = min(spare, max(CHART_ROWS.start, spare // 2), CHART_ROWS[-1])
-        lower += spare - chart_rows
+        box_rows += spare - chart_rows
     else:
         lane_rows = free - chart_rows
-    bands = _bands(inner, lower, waterfall, is_wide=is_wide) if lower else []
+    bands = _bands(inner, box_rows, waterfall, is_wide=is_wide) if box_rows else []
+    # The widths of a validator's name, state and block number. Its lane gets the rest.
     name = 26 if is_wide else 24 if width >= STANDARD[0] else width // 4
     state, block = (25, 7) if is_wide else (19 if width >= 60 else 17, 0)
     columns = Columns(name, state, block, inner - 1 - name - state - block)
@@ -81,11 +95,15 @@ def _tile_widths(width: int) -> tuple[int, ...]:
     if width < STANDARD[0]:
         return (width,)
     extra = (width - STANDARD[0]) // 4
-    first = [width // 4] * 3 if width >= WIDE[0] else [each + extra for each in TILE_SHARES[:3]]
+    first = [width // 4] * 3 if width >= WIDE[0] else [share + extra for share in TILE_SHARES[:3]]
     return (*first, width - sum(first))
 
 
 def _bands(inner: int, rows: int, waterfall: int, *, is_wide: bool) -> list[Band]:
+    """Divides ``rows`` among the boxes, and adds a band of ``waterfall`` rows if there is room.
+
+    ``inner`` is the screen's width without the two cells of the border.
+    """
     if inner + 2 < STANDARD[0]:
         return [Band(rows, {"history": inner})]
     right = inner // 2 if inner + 2 >= WIDE[0] else (inner + 2) * 2 // 5
@@ -115,13 +133,14 @@ def opening_view(
         lines = charts(scene, axis, grid.columns, grid.chart_rows)
         rows += [_framed("││", line, inner) for line in lines]
     for band in grid.bands:
-        wanted = min(band.height, height - len(rows))
-        if wanted < 2:  # a title alone says nothing
+        band_height = min(band.height, height - len(rows))
+        if band_height < 2:  # a title alone says nothing
             break
+        # Join the band's panels line by line. Line 0 has the titles, and is part of the border.
         (first, width), *others = band.panels.items()
-        lines = [spread(line, (), width) for line in draw(first, width, wanted)]
+        lines = [spread(line, (), width) for line in draw(first, width, band_height)]
         for name, width in others:
-            for number, line in enumerate(draw(name, width, wanted)):
+            for number, line in enumerate(draw(name, width, band_height)):
                 lines[number] += row(span("│" if number else "┬", "rule"), *line)
         rows += [
             _framed("││" if number else "├┤", line, inner) for number, line in enumerate(lines)
@@ -130,4 +149,5 @@ def opening_view(
 
 
 def _framed(edges: str, line: Row, width: int) -> Row:
+    """Pads a line to ``width``, and puts it between the two characters of ``edges``."""
     return (edges[0], "rule"), *spread(line, (), width), (edges[1], "rule")

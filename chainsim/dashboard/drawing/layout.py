@@ -1,9 +1,12 @@
-"""Places the panels of the market view and the consensus view; ``grid`` has the opening view.
+"""Places the panels of the dashboard's market and consensus views; ``grid`` has the opening view.
 
-There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
-above the first two. Earlier panels in a column get their preferred height first; the panel marked
-``GROWS`` takes the remaining rows. The market view has one column, and from 160 cells on the
-consensus panels beside it.
+The consensus view has one column up to a width of 109 cells, two up to 169, and three beyond. The
+table of votes spans the top of the first two columns. The market view has one column; from 160
+cells on, the consensus panels stand beside it. Notes, such as a verdict, go above all panels.
+
+A column is a list of ``PanelSize``. Earlier panels get their preferred height first, and the panel
+marked ``GROWS`` takes the remaining rows. ``panels.PANELS`` maps the names to the drawing
+functions.
 """
 
 from __future__ import annotations
@@ -25,6 +28,7 @@ TWO_COLUMNS: Final = 110
 """On a narrower screen, the key ``[`` shows the panel of blocks in place of the events."""
 THREE_COLUMNS: Final = 170
 BOTH_VIEWS: Final = 160
+"""From this width on, the market view also shows the consensus panels."""
 MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
 TALL: Final = 30
@@ -32,6 +36,7 @@ TALL: Final = 30
 MIN_PANEL_ROWS: Final = 12
 """The rows that the notes leave for the panels, unless that leaves them fewer than three."""
 GROWS: Final = 0
+"""The preferred height of a panel that takes all rows that the others leave."""
 
 
 class Place(msgspec.Struct, frozen=True):
@@ -64,12 +69,14 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
         # The user asks for events, so they take the place of the activity or of the tallest list.
         activity = (place for place in places if place.panel == "activity")
-        given_up = next(activity, max(places, key=lambda it: (it.rows is None, it.height)))
+        # Lists are the panels that have not been drawn yet, and so have no `rows`.
+        given_up = next(activity, max(places, key=lambda place: (place.rows is None, place.height)))
         places[places.index(given_up)] = msgspec.structs.replace(given_up, panel="log", rows=None)
     return places
 
 
 def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
+    """Chooses the columns for the view and the screen's width, and places their panels."""
     top, rows = lines.start, len(lines)
     if scene.shows_market and width < BOTH_VIEWS:
         return _column(_market(scene, width, rows), 0, top, width, rows)
@@ -98,22 +105,24 @@ def _below_table(
     scene: Scene, x: int, lines: range, columns: list[tuple[list[PanelSize], int]]
 ) -> list[Place]:
     """Places the table of votes, and below it columns of panels, each with its width."""
-    width = sum(wide + 1 for _, wide in columns) - 1
-    # The table joins rows to make room for a fork's branches and the first balance in dispute.
+    width = sum(column_width + 1 for _, column_width in columns) - 1
+    # The table of votes gets shorter to leave room for a fork's branches, and for the heading and
+    # first row of the balances on which they differ.
     space = len(lines) - sum(min(wanted, minimum + 2) for _, wanted, minimum in _branches(scene))
     space = min(space, max(len(lines) // 2, MIN_TABLE_ROWS))
     table = votes(scene, width, space)[: len(lines)]
     if not scene.fork:
         table += [()] * (min(space, table_rows(scene)) - len(table))
     places = [Place("votes", x, lines.start, width, len(table), tuple(table))]
-    for sizes, wide in columns:
-        places += _column(sizes, x, lines.start + len(table), wide, len(lines) - len(table))
-        x += wide + 1
+    for sizes, column_width in columns:
+        places += _column(sizes, x, lines.start + len(table), column_width, len(lines) - len(table))
+        x += column_width + 1
     return places
 
 
 def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> list[Place]:
     """Stacks panels vertically, omitting those that don't fit."""
+    # First each panel gets its minimum, then its preferred height, and then one gets the rest.
     heights: dict[str, int] = {}
     for panel, _, minimum in sizes:
         if sum(heights.values()) + minimum <= rows:
@@ -133,18 +142,19 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
 
 
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The programme's whole table and the parties' holdings, on a screen that is tall enough."""
+    """The tables of all issued tokens (the programme) and of their holders, on a tall screen."""
     if rows < TALL or not scene.info.has_series:
         return []
     below = len(limits(scene, width)) + len(licences(scene, width))
-    whole = 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
+    table_height = 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
     holdings = 3 + min(len(scene.register.parties), rows // 6)
-    return [("programme", whole, whole), ("holdings", holdings, 5)]
+    return [("programme", table_height, table_height), ("holdings", holdings, 5)]
 
 
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the market view. The list of what is due grows while items wait."""
-    # Overdue items displace all else but the selected party, on which the keys act.
+    # The panel "due" must show all overdue items. It leaves only three rows for the selected party,
+    # on which the keys act.
     needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 3))
     wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
     activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
@@ -161,13 +171,14 @@ def _branches(scene: Scene) -> list[PanelSize]:
     """The panel of a fork's branches, if there is a fork."""
     if scene.fork is None:
         return []
-    account = scene.fork_account()
-    drawing = 1 + len(account.branches)
-    return [("branches", drawing + max(1, len(account.balances)), drawing)]
+    description = scene.fork_account()
+    tree_height = 1 + len(description.branches)
+    return [("branches", tree_height + max(1, len(description.balances)), tree_height)]
 
 
 def _chain(rows: int) -> PanelSize:
-    """The panel of blocks, which shares with the events what the votes leave."""
+    """The panel of blocks. It gets half of the rows below the votes; the event log gets the
+    rest."""
     return "chain", max(4, (rows - 16) // 2), 4
 
 
@@ -203,11 +214,13 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
 
 
 def _left(scene: Scene, rows: int) -> list[PanelSize]:
+    """The left one of two columns."""
     blocks = [_chain(rows)] if rows >= TALL else []
     return [*_branches(scene), ("log", GROWS, 4), *blocks]
 
 
 def _right(scene: Scene, rows: int) -> list[PanelSize]:
+    """The right one of two columns."""
     n = len(scene.info.nodes)
     lower = [("money", 10, 5), ("properties", 5, 3)]
     if scene.info.has_market:
@@ -218,11 +231,13 @@ def _right(scene: Scene, rows: int) -> list[PanelSize]:
 
 
 def _middle(scene: Scene) -> list[PanelSize]:
+    """The second of three columns."""
     n = len(scene.info.nodes)
     lower = [("activity", GROWS, 4)] if scene.info.has_market else []
     return [("network", n + 5, min(n + 5, 12)), *lower]
 
 
 def _far_right(scene: Scene) -> list[PanelSize]:
+    """The third of three columns."""
     listed = ("properties", 1 + max(3, len(scene.properties)), 4)
     return [_folded_checks(scene) if scene.info.has_market else listed, ("money", GROWS, 10)]

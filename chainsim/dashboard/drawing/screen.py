@@ -1,4 +1,4 @@
-"""Incremental screen updates, and the history of frames shown.
+"""Turns the dashboard's frames into terminal output, and keeps past frames for rewinding.
 
 To avoid flicker, only changed rows are written, in one synchronized update (DEC private mode 2026,
 which terminals without support ignore).
@@ -13,9 +13,11 @@ from chainsim.dashboard.panels.rows import Painter, Row
 
 BEGIN: Final = "\x1b[?2026h"
 END: Final = "\x1b[?2026l"
+"""``BEGIN`` and ``END`` enclose a synchronized update."""
 ENTER: Final = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[?2004h\x1b[2J\x1b[H"
 """Escape sequence: alternate screen, hide the cursor, disable wrapping, mark pasted text, clear."""
 LEAVE: Final = "\x1b[?2026l\x1b[0m\x1b[?2004l\x1b[?7h\x1b[?25h\x1b[?1049l"
+"""Escape sequence: end any update, reset the colours, and undo ``ENTER``."""
 
 Cell = tuple[int, int, int, Row]
 """A row with its screen position: (x, y, width, row)."""
@@ -36,9 +38,10 @@ class Screen:
 
     def update(self, width: int, height: int, rows: Iterable[Cell]) -> str:
         """Returns the terminal output that redraws the last frame as ``rows`` (non-overlapping)."""
-        wanted = {(x, y, wide): one for x, y, wide, one in rows if y < height}
+        wanted = {(x, y, row_width): row for x, y, row_width, row in rows if y < height}
         out: list[str] = []
         paint = self._painter.paint
+        # After a resize, clear the screen and draw everything. "ESC[y;xH" moves the cursor.
         if self._size != (width, height):
             self._shown = {}
             self._size = (width, height)
@@ -48,11 +51,11 @@ class Screen:
         # Blank the areas that only the previous frame used; new rows are drawn over them.
         gone = [key for key in self._shown if key not in wanted]
         out += [f"\x1b[{y + 1};{x + 1}H\x1b[0m{paint((), wide)}" for x, y, wide in gone]
-        for key, one in wanted.items():
-            if self._shown.get(key) == one or (not one and key not in self._shown):
+        for key, row in wanted.items():
+            if self._shown.get(key) == row or (not row and key not in self._shown):
                 continue
             x, y, wide = key
-            out.append(f"\x1b[{y + 1};{x + 1}H{paint(one, wide)}")
+            out.append(f"\x1b[{y + 1};{x + 1}H{paint(row, wide)}")
         self._shown = wanted
         return f"{BEGIN}{''.join(out)}\x1b[0m{END}" if out else ""
 

@@ -1,4 +1,4 @@
-"""Terminal I/O: raw mode that is restored on every exit path, capabilities, and key decoding."""
+"""The dashboard's terminal: raw mode that is always restored, capabilities, and key decoding."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from chainsim.support.system import IS_WINDOWS
 from chainsim.support.system.terminal import RawTerminal, is_terminal
 
 COLORS: Final = ("truecolor", "24bit")
+"""The values of the variable COLORTERM that announce 24-bit colours."""
 
 
 class Terminal(RawTerminal):
@@ -73,7 +74,7 @@ def usable() -> bool:
 
 
 def color_system() -> str | None:
-    """rich's name of the terminal's colours; None: bold and reverse only (NO_COLOR)."""
+    """The terminal's colour system, as the library rich names it; None if NO_COLOR is set."""
     if os.environ.get("NO_COLOR"):
         return None
     if os.environ.get("COLORTERM", "").lower() in COLORS:
@@ -132,6 +133,7 @@ class KeyReader:
                 self._report(KEY_NAMES[key.value], has_alt=has_alt and key is not Keys.ControlC)
         elif self._is_in_sequence:
             self._is_in_sequence = key < "@"  # until its final byte (ECMA-48, section 5.4)
+        # "ESC [" and "ESC O" begin a control sequence, here one that the parser doesn't know.
         elif has_alt and key in ("[", "O"):
             self._is_in_sequence = True
         else:
@@ -154,5 +156,5 @@ class KeyReader:
         return self._drain()
 
     def _drain(self) -> list[str]:
-        found, self._found = self._found, []
-        return found
+        keys, self._found = self._found, []
+        return keys

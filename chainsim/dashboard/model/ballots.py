@@ -1,7 +1,10 @@
-"""Records who signed which version of each recent block, in which view.
+"""Records the voting on each recent block, for the dashboard's table of votes and its bars.
 
-A *version* is a batch digest. Without a Byzantine validator, a block has one version in each view.
-The handlers are on the simulation's hot path, so they only store.
+A *ballot* is the voting on one block in one view. A *version* is the digest of a proposed batch;
+without a Byzantine validator, a ballot has only one. A *milestone* is a state that a validator
+reports, such as "prepared", and its *bar* shows how long it waited for each.
+
+The ``on_*`` handlers receive trace records on the simulation's hot path, so they only store.
 """
 
 from __future__ import annotations
@@ -60,10 +63,11 @@ class Ballot(msgspec.Struct):
 
 
 class Wait(NamedTuple):
-    """A part of a validator's bar: it waited for a milestone until this long after the proposal."""
+    """A segment of a validator's bar: the wait for one milestone."""
 
     milestone: str
     until_us: int
+    """When the wait ended, counted from the proposal."""
 
 
 class Bar(NamedTuple):
@@ -80,12 +84,14 @@ class Bar(NamedTuple):
 
 
 class Lack(NamedTuple):
-    """The first type of vote of which no version has enough, and the members that signed none."""
+    """The reason why a ballot is undecided: the first type of vote of which it has too few."""
 
     step: str
     votes: int
+    """The number of such votes for the version that has the most."""
     needed: int
     missing: set[NodeId]
+    """The validators that signed no such vote for any version."""
 
 
 class Ballots:
@@ -138,15 +144,17 @@ class Ballots:
             signers = last_votes.setdefault(record.batch_digest, set())
             signers.update([vote.sender for vote in record.block.certificate.votes])
         if block.decided_in is None and self._history.is_honest(record.node):
+            # The block is final, so forget those that are no longer among the recent ones.
             block.decided_in = view
             while self._oldest <= record.sequence - BLOCKS_KEPT:
                 self.by_block.pop(self._oldest, None)
                 self._oldest += 1
 
     def on_installed(self, record: Installed) -> None:
-        """A snapshot ends a validator's wait for the blocks that it covers."""
+        """Ends a validator's wait for all blocks that its newly installed snapshot covers."""
         for sequence, views in self.by_block.items():
             if sequence <= record.sequence:
+                # All ballots of a block share one `BlockVotes`, so any of them will do.
                 next(iter(views.values())).block.executed_us.setdefault(record.node, record.at_us)
 
     def _add(self, at_us: int, about: Signed | Reached | Vote, step: str, node: NodeId) -> None:
@@ -195,9 +203,12 @@ class Ballots:
         return [*(name for name in earlier if name in self._revealed), COMMITTED]
 
     def bar(self, ballot: Ballot, node: NodeId, now_us: int | None) -> Bar:
-        """The waits of a validator; ``now_us`` is None if it is down. One that skips milestones, as
-        when it catches up, has waited for the first of them."""
+        """Builds a validator's bar; ``now_us`` is None if the validator is down.
+
+        If it skipped milestones, as when it catches up, the wait counts for the first of those.
+        """
         milestones, start_us = self.milestones(ballot), ballot.start_us
+        # (time, index of the milestone), with -1 for "not yet". Executing counts as the last one.
         reached = [(ballot.block.executed_us.get(node, -1), len(milestones) - 1)]
         for index, milestone in enumerate(milestones):
             reached.append((ballot.times_us.get((node, milestone), -1), index))

@@ -1,4 +1,9 @@
-"""Collects the parts of a scene that are too expensive to read for every frame."""
+"""Caches the parts of a scene (the data of one dashboard frame) that are slow to compute.
+
+Each value ``_x`` is stored with a key ``_x_of`` that stands for its inputs, and is computed again
+when that key changes. Most keys include ``run.executions``, which grows whenever a rewind executes
+the run again from its start.
+"""
 
 from __future__ import annotations
 
@@ -40,21 +45,22 @@ class Collector:
         """The number of further failures of honest validators that the quorum can survive."""
         voting = run.voting
         committee, cut = voting.committee, voting.lost_links(run.now_us)
-        unreliable = {node.id for node in probe.nodes if node.byzantine or node.diverged}
+        unreliable_ids = {node.id for node in probe.nodes if node.byzantine or node.diverged}
         with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
-        running = [id_ for id_ in with_byzantine if id_ not in unreliable]
+        running = [id_ for id_ in with_byzantine if id_ not in unreliable_ids]
         key = (running, with_byzantine, cut, committee)
         if self._margin is None or key != self._margin_of:
             measure = partial(
                 margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
             )
-            found = measure(running, cut, committee.fault_bound)
-            if found.halted:
+            result = measure(running, cut, committee.fault_bound)
+            # The honest validators alone have no quorum. See whether the others complete one.
+            if result.halted:
                 best = measure(with_byzantine, cut, committee.fault_bound)
-                found = (
-                    best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
+                result = (
+                    best if best.halted else msgspec.structs.replace(result, needs_byzantine=True)
                 )
-            self._margin, self._margin_of = found, key
+            self._margin, self._margin_of = result, key
         return self._margin
 
     def ledger_status(self, run: LiveRun) -> LedgerStatus:
@@ -67,11 +73,13 @@ class Collector:
         return self._status
 
     def fork(self, run: LiveRun, *, is_idle: bool) -> Fork | None:
-        """The fork so far. Finding the culprits is slow, so a moving run is read once per new
-        block. A paused one also shows who has executed a known block since then."""
+        """The fork so far; None if the honest validators agree. ``is_idle`` says that the run
+        stands still."""
         if run.result is not None:
             return run.result.fork
         forks = run.simulation.measurement.forks
+        # Finding the culprits is slow, so a moving run is read only once per new block. A paused
+        # one is also read again if another validator has executed a known block.
         executions = run.model.executions if is_idle else 0
         key = (run.executions, len(forks.tree.first_seen_us), executions)
         if key != self._fork_of:
@@ -79,10 +87,11 @@ class Collector:
         return self._fork
 
     def faults(self, run: LiveRun) -> tuple[FaultLine, ...]:
-        """The faults' periods as the summary would judge them now. That reads all requests, so it
-        is repeated only if a fault begins or ends, or a request may have met an untested one."""
+        """The periods in which faults were active, as the run's summary would judge them now."""
         if run.result is not None:
             return run.result.faults
+        # Judging reads all requests. So it is repeated only if a fault begins or ends, or if the
+        # run progresses during a fault that is "untested": no request has met it yet.
         ends_us = [line.until_us for line in run.model.history.faults]
         is_pending = any(line.untested and line.until_us is None for line in self._faults)
         progress = (run.model.height, run.lanes.oldest_open_us) if is_pending else None
@@ -94,9 +103,10 @@ class Collector:
         return self._faults
 
     def shortfalls(self, run: LiveRun) -> tuple[Shortfall, ...]:
-        """The vaults' shortfalls as the summary finds them. That reads the whole chain, so it is
-        repeated only after a statement that may begin or end one."""
+        """The times at which a vault reported less stock than its commodity tokens need."""
         model, measurement = run.model, run.simulation.measurement
+        # This reads the whole chain. So it is repeated only when `model.doubted` changes, the
+        # height of the last vault statement that may begin or end a shortfall.
         if model.doubted and self._shortfalls_of != (run.executions, model.doubted):
             blocks = map(measurement.forks.tree.chain.at, range(1, model.height + 1))
             chain = list(filter(None, blocks))
@@ -106,7 +116,8 @@ class Collector:
         return self._shortfalls if model.doubted else ()
 
     def market(self, run: LiveRun) -> MarketReader:
-        # Each execution of the run has its own log, and so has each branch that its chain takes.
+        """The reader of the market view's data."""
+        # A rewind or a switch of branch brings a new log of settlements, and so a new reader.
         source = run.simulation.measurement.settlements, len(run.simulation.plan)
         if self._market is None or self._market.source != source:
             self._market = MarketReader(run)

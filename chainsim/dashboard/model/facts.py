@@ -1,4 +1,8 @@
-"""The view model's data types: run information, blocks and planned faults."""
+"""Plain data that the dashboard's panels show: a run's settings, planned faults and blocks.
+
+``run_info`` collects the settings from a simulation. *Parties* are the institutions and investors
+on the ledger, *observers* are nodes that don't vote, and the *committee* is the validator set.
+"""
 
 from __future__ import annotations
 
@@ -50,12 +54,13 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     opening: Mapping[tuple[str, str, str], int] = {}
     """(account, asset, partition) -> minor units at genesis."""
     party_names: Mapping[str, str] = {}
-    """By id, the names that the ids of parties don't spell."""
+    """Party id -> name, only where the id lost letters of the name or had a number added."""
     names: Mapping[NodeId, str] = {}
-    """By id, the names under which validators are shown."""
+    """Node id -> the name under which the validator is shown."""
     parties: Mapping[str, str] = {}
-    """By id, the names that parties have in the report."""
+    """Party id -> the name that the run's report uses too."""
     has_series: bool = False
+    """Whether the ledger has bonds or commodity tokens; each issue is a *series*."""
     has_assets: bool = False
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
@@ -105,6 +110,7 @@ class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     live: bool = False
     """Whether the fault was injected from the dashboard."""
     behaviour: str = ""
+    """The attack of a Byzantine fault; empty for other faults."""
     repeats: bool = False
 
 
@@ -128,9 +134,12 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     scenario, context = simulation.scenario, simulation.context
     known = {node.id: node for node in all_ledger_nodes(scenario)}
     nodes = tuple(known[host.id] for host in simulation.world.validators)
-    # Panels translate whole rows, so a term that is also an id must stay as it is.
+    # `protocol.words` replaces PBFT's terms, such as "primary", by the protocol's own. Panels
+    # apply it to whole rows, so a term that is also a node's id must stay as it is.
     ids = {*(node.id for node in nodes), *context.clients.values()}
-    words = {term: own for term, own in context.protocol.words.items() if term not in ids}
+    words = {
+        term: translation for term, translation in context.protocol.words.items() if term not in ids
+    }
     labels = {node.id: one_line(node.name) for node in nodes if node.name}
     names = distinct_names(labels)
     parties = merged(scenario).parties
@@ -147,7 +156,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         party_names=obscured_names(parties),
         parties={
             **unique_roles({party.id: party.role for party in parties}),
-            **distinct_names({it.id: one_line(it.name) for it in parties if it.name}),
+            **distinct_names({party.id: one_line(party.name) for party in parties if party.name}),
             **labels,
         },
         has_series=bool(scenario_units(scenario).series),
@@ -168,6 +177,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
     until_us = fault.until
     if start_us is not None and length_us is not None and fault.every is None:
         until_us = start_us + length_us
+    # For such a fault, as for a late start, `at` is the end and not the beginning.
     if fault.ENDS_THEN:
         until_us = fault.at
     return PlannedFault(
@@ -196,4 +206,5 @@ def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
     """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
     seconds, fraction_us = divmod(at_us, 1_000_000)
     exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
+    # `exact` has six decimals. Cut off the surplus ones, if there are any.
     return exact[: digits - 6 or None]

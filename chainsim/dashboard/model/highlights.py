@@ -1,4 +1,7 @@
-"""Names the events at which the dashboard slows down, and at which ``n`` stops."""
+"""Names the notable events of a run, such as "a coupon is paid" or "a fault begins".
+
+The dashboard's playback slows down at these events, and the key ``n`` jumps to the next one.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +28,12 @@ LARGE_PERCENT: Final = 5
 
 
 def of_block(block: Block, issued: Mapping[str, int]) -> str:
-    """The market's event in a block, given each asset's supply; empty for a routine block."""
+    """Names the notable event in a block, if any. ``issued`` is the supply of each asset."""
     receipts = [receipt for receipt in all_receipts(block) if receipt.code == "OK"]
     for receipt in receipts:
         if receipt.type in MARKET_EVENTS:
             return MARKET_EVENTS[receipt.type]
+    # A posting is a change of one balance. Only transfers between accounts count.
     is_large = any(
         100 * posting.delta > LARGE_PERCENT * issued.get(posting.asset, 0)
         for receipt in receipts
@@ -40,7 +44,7 @@ def of_block(block: Block, issued: Mapping[str, int]) -> str:
 
 
 def of_record(record: Record) -> str:
-    """Names a fault, a move or a change of leader; empty for other records."""
+    """Names a fault's start or end, a switch to a standby site, or a change of leader; else ""."""
     if isinstance(record, FaultChanged):
         return "a fault begins" if record.active else "a fault ends"
     if isinstance(record, Moved):

@@ -1,4 +1,9 @@
-"""Records what each validator did over time, and how long requests waited.
+"""Records what each validator did over time, and how long requests waited, for the dashboard.
+
+A *lane* is a validator's timeline on the screen, with one cell for each interval of time. A cell
+shows a *mark*, which comes from an *act* (an instant, such as a vote) or from a *stretch* (a
+lasting state, such as being down). A request is *open* from when its client offers it until its
+result.
 
 The handlers are on the simulation's hot path, so they only append times. A cell is then found by
 bisection, and a frame costs the same however long the run is.
@@ -44,14 +49,18 @@ class LaneState(IntEnum):
     """A fault of all validators sets none apart, and must not hide who leads."""
     LEADS = auto()
     IMPAIRED = auto()
+    """A fault affects it, such as a slow disk, but it keeps running."""
     CATCHES_UP = auto()
     WANTS_LEADER = auto()
     WAITS_ALONE = auto()
+    """It has asked for a new leader, but too few others have."""
     UNLINKED = auto()
     """Its links keep it from voting, although it reaches some validators."""
     SIDE = auto()
+    """It is on a side of a network partition that is too small for a quorum."""
     CUT_OFF = auto()
     BRANCH = auto()
+    """It is on one branch of a fork."""
     CHEATS = auto()
     """A Byzantine fault is active, whether or not the validator has attacked."""
     FROZEN = auto()
@@ -68,7 +77,7 @@ _UNTROUBLED: Final = frozenset((
 
 
 class Mark(NamedTuple):
-    """A state, with the particulars that name it."""
+    """The content of a lane's cell: a state, and the details that its label needs."""
 
     state: LaneState
     why: Inability | None = None
@@ -99,6 +108,7 @@ class Stretch(NamedTuple):
 
 NO_MARK: Final = Mark(LaneState.IDLE)
 _times = partial(array, "q")
+"""Creates a compact array of 64-bit times."""
 
 
 class LaneLog:
@@ -121,13 +131,16 @@ class LaneLog:
         self._open: Final[deque[RequestRow]] = deque()
         """The requests from the oldest open one on."""
         self._oldest_changed_us: Final = _times([-1])
+        """The times at which another request became the oldest open one."""
         self._oldest_us: Final = _times([NEVER_US])
         """After each of those changes: when the oldest open request was offered."""
         self._final_us: Final = _times()
         self._waits_us: Final = _times()
+        """The wait of each final request, in the order of ``_final_us``."""
         self._longest_us: Final = lru_cache(1024)(self._longest_between)
         self._busy_us = 0
         self._idle: Final[list[tuple[int, int]]] = []
+        """The past idle times, as (from, until). The next one would begin at ``_busy_us``."""
 
         subscribe, protocol = simulation.recorder.subscribe, self.history.protocol
         if protocol.shows_votes:
@@ -155,14 +168,16 @@ class LaneLog:
     ) -> list[Mark]:
         """The mark of each column, from a node's acts and its ``stretches``."""
         marks = [NO_MARK] * (len(edges_us) - 1)
+        # The states ascend, so a higher one overwrites a lower one in the same column.
         for state in LaneState:
             if times_us := self._acts.get((node, state)):
                 mark = Mark(state)
-                places = [bisect_left(times_us, edge_us) for edge_us in edges_us]
-                for column, (first, last) in enumerate(pairwise(places)):
+                indices = [bisect_left(times_us, edge_us) for edge_us in edges_us]
+                for column, (first, last) in enumerate(pairwise(indices)):
                     if first < last:
                         marks[column] = mark
         for from_us, until_us, mark in (*self._terms(node, edges_us[0]), *stretches):
+            # A stretch marks each column that it overlaps, unless that has a higher state.
             first = max(0, bisect_left(edges_us, from_us + 1) - 1)
             for column in range(first, min(len(marks), bisect_left(edges_us, until_us))):
                 if mark.state >= marks[column].state:
@@ -170,7 +185,8 @@ class LaneLog:
         return marks
 
     def _terms(self, node: NodeId, from_us: int) -> Iterator[Stretch]:
-        """Yields a node's times as leader. With rounds, only its proposals show them."""
+        """Yields a node's terms as leader. A protocol with rounds, such as QBFT, has none: its
+        leader changes with each block, and is marked when it proposes."""
         leads = self.history.leads
         if not self.history.protocol.rounds:
             first = max(0, bisect_right(leads, from_us, key=attrgetter("at_us")) - 1)
@@ -202,14 +218,15 @@ class LaneLog:
 
     def finals(self, edges_us: Sequence[int]) -> list[int]:
         """The number of requests that became final in each column."""
-        places = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
-        return [last - first for first, last in pairwise(places)]
+        indices = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
+        return [last - first for first, last in pairwise(indices)]
 
     def waits_us(self, edges_us: Sequence[int]) -> list[int]:
         """The longest wait of the requests that became final in each column, or outlasted it."""
-        places = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
+        indices = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
         waits_us = []
-        for (first, last), end_us in zip(pairwise(places), edges_us[1:], strict=True):
+        for (first, last), end_us in zip(pairwise(indices), edges_us[1:], strict=True):
+            # The request that was the oldest open one at the column's end has waited until then.
             oldest_us = self._oldest_us[bisect_left(self._oldest_changed_us, end_us) - 1]
             waits_us.append(max(self._longest_us(first, last), end_us - oldest_us))
         return waits_us
@@ -236,6 +253,7 @@ class LaneLog:
         self._voted.add((record.node, record.sequence))
 
     def _on_height(self, record: records.Executed | records.Installed) -> None:
+        """Notes that a node has reached a height, by executing a block or installing a snapshot."""
         if record.replayed:
             return
         reached_us = self._reached_us[record.node]
@@ -248,12 +266,14 @@ class LaneLog:
         has_missed = self._height - record.sequence > MAX_LAG and not has_voted
         if has_missed or isinstance(record, records.Installed):
             self._act(LaneState.CATCHES_UP, record)
+        # An opaque protocol shows no proposals or votes, so executions stand in for them.
         elif history.protocol.opaque and record.node == history.elected:
             self._act(LaneState.LEADS, record)
         elif history.protocol.opaque or record.node not in history.epochs.at(record.sequence):
             self._act(LaneState.EXECUTES, record)  # all that shows of a node without votes
 
     def _on_change(self, record: records.Record) -> None:
+        """Updates which nodes are down, frozen or cut off, after a change of a node or a fault."""
         self._note_busy(record.at_us)
         apart = self._apart()
         for node in (host.id for host in self._world.validators):
@@ -282,7 +302,7 @@ class LaneLog:
                 marks[node] = Mark(LaneState.CUT_OFF)
         return marks
 
-    # Requests. The central bank's probes are not among the log's rows, and don't count.
+    # Requests. Probes (empty transactions that test the network) have no rows, and don't count.
 
     def _on_offered(self, record: records.Offered) -> None:
         if request := self._requests.rows.get((record.node, record.ticket)):

@@ -1,8 +1,12 @@
-"""A run that can be paused between any two events, given faults and verbs, and rewound.
+"""The run behind the dashboard: it can be paused between any two events, changed, and rewound.
 
-A live fault is appended to the scenario. It starts at the next microsecond, before any other event
-of that time, so its time and index determine its effect. Rewinding re-executes the scenario from
-the start, with all that was added. ``scenario`` therefore always reproduces the run's digest.
+The user changes it with faults, and with *verbs* (actions such as ``pay``). Both are appended to
+the scenario, of which ``Recording`` keeps the parts. A live fault starts at the next microsecond,
+before any other event of that time, so its time and index determine its effect.
+
+Rewinding starts a new *execution*: the scenario runs again from the start, with all that was added.
+A change is made *in place* if the current execution can take it up without that. Either way,
+``scenario`` always reproduces the run's digest (the hash of its events).
 """
 
 from __future__ import annotations
@@ -66,11 +70,12 @@ class LiveRun:
     """An interactively controlled run of a scenario, with its live faults.
 
     ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
-    ``is_lengthened`` says that the duration is only an upper limit for watching. ``cut_us``
-    interrupts the run at that time, for the replay of an interrupted one.
+    ``legacy`` selects the behaviour of an earlier release, for a replay. ``is_lengthened`` says
+    that the duration is only an upper limit for watching. ``cut_us`` interrupts the run at that
+    time, for the replay of an interrupted one.
 
-    A caller that uses ``gc_disabled`` must create the run inside that block. Otherwise the first
-    execution is frozen, and no rewind frees it.
+    A caller that uses ``gc_disabled`` must create the run inside that block. Otherwise
+    ``gc.freeze`` covers the objects of the first execution, and no rewind frees them.
     """
 
     REAL: ClassVar[bool] = False
@@ -98,6 +103,7 @@ class LiveRun:
         """The latest time that any execution has reached."""
         self._legacy: Final = legacy
         self.given: Final = scenario.faults
+        """The faults of the original scenario, which precede the live ones."""
         self._make_recorder: Final = make_recorder
         self._rate_us = 20_000
         """Estimated virtual time that can be simulated in one slice of wall time."""
@@ -204,6 +210,7 @@ class LiveRun:
         event = None
         if idle_us := self._idle_us():
             world.run(self.now_us + idle_us, stop=self._stop)
+        # An entry of the scheduler's heap begins with its time.
         elif heap and heap[0][0] <= self._last_us:
             first = heap[0]
             event = first if world.step() else None
@@ -213,17 +220,19 @@ class LiveRun:
         return event
 
     def _after(self, took_ns: int, slice_us: int) -> None:
+        """Adapts the size of the next slice, and concludes the run if it has reached its end."""
+        # Aim at `SLICE_NS` per slice, but shrink at most to a quarter, and grow at most to double.
         if slice_us == self._rate_us or took_ns > SLICE_NS:
             wanted_us = self._rate_us * SLICE_NS // max(1, took_ns)
-            near = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
-            self._rate_us = min(max(near, MIN_SLICE_US), MAX_SLICE_US)
+            damped_us = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
+            self._rate_us = min(max(damped_us, MIN_SLICE_US), MAX_SLICE_US)
         world = self.simulation.world
         if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
             self.model.info = run_info(self.simulation, len(self.given))
         heap = world.scheduler.heap
         self._reached_us = max(self._reached_us, self.now_us)
-        past = not heap or heap[0][0] > self._last_us
-        if self._settled or (self.now_us >= self._last_us and past):
+        has_no_more_events = not heap or heap[0][0] > self._last_us
+        if self._settled or (self.now_us >= self._last_us and has_no_more_events):
             self._ended_us = self.now_us
             is_whole = self._settled or self.now_us >= self.scenario.duration
             self.result = self.simulation.conclude() if is_whole else self.leave()
@@ -276,6 +285,7 @@ class LiveRun:
         is_in_place = self.simulation.can_add(fault) and not (reaches_back or self.over)
         if is_in_place:
             self.simulation.world.add_faults((fault,))
+        # A new client changes the run's events from the start.
         may_add_client = isinstance(fault, ClientFault) or fault.kind in LASTING
         self._apply(is_in_place, keeps_past=not (reaches_back or may_add_client))
 
@@ -296,6 +306,7 @@ class LiveRun:
         while any(other.at == at_us for other in verbs):
             at_us += 1
         is_in_place = False
+        # A verb can be added in place only to a running execution, and only as the last one.
         if self.over or any((other.at or 0) > at_us for other in verbs):
             verbs.append(msgspec.structs.replace(verb, at=at_us))
             verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
@@ -314,13 +325,15 @@ class LiveRun:
         return name
 
     def set_expectations_aside(self) -> None:
-        """Judges the run as one that was changed by hand, until the last change is undone."""
+        """Drops the scenario's expectations, which may not hold after a change by hand. Undoing
+        that change restores them."""
         self.recording.base = changed_by_hand(self.recording.base)
         self._adopt_recording()
         self.simulation.measurement.adopt(self.scenario)
         context = self.simulation.context
+        # The checks read these two expectations before the run, so it must be executed again.
         if (context.sometimes or context.within_us is not None) and not self.REAL:
-            self._execute_again()  # the checks read these two before the run
+            self._execute_again()
 
     def continued(self) -> Scenario:
         """The scenario, with time for a further command if the run is over."""
@@ -329,6 +342,7 @@ class LiveRun:
         return self.recording.up_to(max(self.scenario.duration, self._ended_us + EXTRA_TIME_US))
 
     def _remember(self, name: str) -> None:
+        """Saves the state before a change, for ``undo``."""
         recording = self.recording
         self._undo.append((name, recording.base, recording.faults.copy(), recording.verbs.copy()))
 
@@ -360,6 +374,7 @@ class LiveRun:
         self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
 
     def _execute_again(self, events: int | None = None) -> None:
+        """Starts a new execution, which seeks the present time, or this number of ``events``."""
         goal = Goal(self.next_us - 1, events, back=True)
         if self.goal is not None and self.goal.back:  # the run is not yet where the user was
             goal = self.goal
@@ -374,6 +389,7 @@ class LiveRun:
     # Executing
 
     def _build(self) -> None:
+        """Starts a new execution of the scenario, at time 0."""
         recorder = self._make_recorder()
         self.simulation = Simulation(
             self.scenario, recorder, memo=ExecutionMemo(), legacy=self._legacy
@@ -394,6 +410,7 @@ class LiveRun:
             gc.collect()
 
     def _follow(self) -> None:
+        """Subscribes the dashboard's models to the trace of the current execution."""
         info = run_info(self.simulation, len(self.given))
         self.model = ViewModel(info, self.simulation.measurement.log, self.simulation.context)
         self.lanes = LaneLog(self.simulation)
@@ -405,6 +422,7 @@ class LiveRun:
             self.simulation.recorder.subscribe(kind, self._watch)
 
     def _watch(self, record: Record) -> None:
+        """Halts the run if a record matches ``stop_when``, except during a rewind."""
         wanted = self.stop_when
         if wanted is None or self.halted_by is not None or (self.goal and self.goal.back):
             return

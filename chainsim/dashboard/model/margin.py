@@ -79,32 +79,36 @@ def margin(
         return members if can_be_led(members, leaders, left, cut, quorum, gossip=gossip) else []
 
     alive = [id_ for id_ in validators if id_ in running]
-    core = working(alive)
+    participants = working(alive)
     unlinked = disconnected(validators, alive, cut, quorum, fault_model, gossip=gossip)
     missing = tuple(id_ for id_ in validators if id_ not in alive or id_ in unlinked)
-    if not core and taking_part(alive, cut, quorum, fault_model, gossip=gossip):
+    # The network is halted: either a quorum is left that nobody can lead, or no quorum is left.
+    if not participants and taking_part(alive, cut, quorum, fault_model, gossip=gossip):
         return Margin(n, quorum, (), tuple(leaders), 0, unlinked=unlinked, lacks_leader=True)
-    if not core:
+    if not participants:
         sides = sides_of(alive, cut, gossip=gossip)
         short = max(1, quorum - max(map(len, sides), default=0))
         return Margin(n, quorum, (), missing, 0, short=short, sides=sides, unlinked=unlinked)
-    fully_connected = not any(one in core and other in core for one, other in cut)
-    more = len(core) - quorum + 1
+    fully_connected = not any(one in participants and other in participants for one, other in cut)
+    more = len(participants) - quorum + 1
+    # If all links work and anyone may lead, counting is enough. Otherwise, search.
     if fully_connected and len(leaders) == n:
-        critical = core if more == 1 else []
+        critical = participants if more == 1 else []
     else:
-        # A listed leader that only sends takes no part, yet the network may depend on it.
-        needed = [id_ for id_ in alive if id_ in core or (len(leaders) < n and id_ in leaders)]
+        # A leader that can send but not receive takes no part, yet the network may depend on it.
+        needed = [
+            id_ for id_ in alive if id_ in participants or (len(leaders) < n and id_ in leaders)
+        ]
         more = min(more, votes(needed, leaders), _failures_to_halt(needed, working, quorum))
-        alone = (one for one in needed if not working([o for o in needed if o != one]))
-        critical = list(alone) if more == 1 else []
+        indispensable = (one for one in needed if not working([o for o in needed if o != one]))
+        critical = list(indispensable) if more == 1 else []
     return Margin(
         n,
         quorum,
-        tuple(core),
+        tuple(participants),
         missing,
         more,
-        anyone=more == len(core) - quorum + 1,
+        anyone=more == len(participants) - quorum + 1,
         critical=tuple(critical),
         unlinked=unlinked,
     )
@@ -115,6 +119,7 @@ def _failures_to_halt(core: list[NodeId], working: Working, quorum: int) -> int:
     upper_bound = len(core) - quorum + 1
     examined = 0
     for count in range(1, upper_bound):
+        # Each of the subsets to try has up to n² links.
         examined += comb(len(core), count) * len(core) ** 2
         if examined > MAX_LINKS_EXAMINED:
             break

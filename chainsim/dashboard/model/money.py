@@ -1,5 +1,6 @@
-"""Data for the money panel: balances derived from receipts, and status read from the ledger.
+"""Data for the dashboard's money panel: balances from receipts, and status from the ledger.
 
+A *receipt* is the result of a transaction, and its *postings* are the changes of balances.
 ``Money`` sums each block's postings and mints independently of the ledger, so that balances can be
 compared with the issued supply. It also tracks delivery-versus-payment (DvP) trades.
 """
@@ -32,7 +33,7 @@ class Money:
 
     def __init__(self, opening: Mapping[tuple[str, str, str], int]) -> None:
         self.balances: Final[dict[tuple[str, str], int]] = {}
-        """(account, asset) -> balance summed over all partitions."""
+        """(account, asset) -> balance, summed over its partitions, such as free and reserved."""
         self.total: Final[dict[str, int]] = {}
         """Asset -> sum of all account balances."""
         self.issued: Final[dict[str, int]] = {}
@@ -67,7 +68,8 @@ class Money:
         ]
 
     def on_block(self, block: Block, copies: Container[Position] = ()) -> None:
-        """Applies the receipts of a new block; ``copies`` are those of ``RequestLog``."""
+        """Applies the receipts of a new block. ``copies`` are the positions of requests that repeat
+        an earlier one, whose refusals don't count."""
         self.refused += refusals_in(block, copies)
         for receipt in all_receipts(block):
             if receipt.code != "OK":
@@ -114,9 +116,10 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     day: datetime.date | None = None
     series: tuple[SeriesStatus, ...] = ()
     decimals: tuple[tuple[str, int], ...] = ()
+    """(currency, number of decimals of its minor unit)"""
 
     def _unit(self, asset: str) -> str:
-        return next((each.unit for each in self.series if each.id == asset), asset)
+        return next((series.unit for series in self.series if series.id == asset), asset)
 
     def brief(self, minor: int, asset: str) -> str:
         """A rounded amount with its unit, but without the name of its series."""

@@ -1,4 +1,8 @@
-"""The event log's own records: business, and each change of a licence or of the validator set."""
+"""Entries of the dashboard's event log that are not in the run's trace, but derived from it.
+
+They report transactions, and changes of a firm's licence or of the validator set. Like trace
+records, they begin with a time and a node; the node is empty if they concern no single one.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +19,11 @@ class Notice(Record, frozen=True, tag="notice"):
 
     text: str
     series: str = ""
-    """The series that was halted or resumed, if that is the news."""
+    """The id of the bond or token whose trading was halted or resumed, if that is the news."""
 
 
 class Business(Record, frozen=True, tag="business"):
-    """A receipt that may tell of a deal, a refusal or an expiry."""
+    """A transaction's receipt, which the log may show as a deal, a refusal or an expiry."""
 
     receipt: Receipt
     operation: bytes = b""

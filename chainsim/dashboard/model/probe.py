@@ -1,6 +1,7 @@
-"""Reads the state of hosts and links between two events, without changing it.
+"""Takes a snapshot (a *probe*) of the simulated hosts and links, for a frame of the dashboard.
 
-Covers state that the trace lacks, such as CPU and disk queues and the links that are currently cut.
+It covers state that the run's trace lacks, such as CPU and disk queues and the links that are
+currently cut. It is taken between two events, and changes nothing.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     active: bool
     """False during a view change."""
     executed: int
+    """The height of the last block that it has executed."""
     cpu_queue: int
     """Number of events waiting for the CPU."""
     disk_queue: int
@@ -56,7 +58,7 @@ class Probe(msgspec.Struct, frozen=True):
     causes: tuple[tuple[str, int], ...]
     """(cause, count) of dropped messages, most frequent first."""
     deeds: dict[int, tuple[Deeds, ...]] = {}
-    """By the index of a fault, what its Byzantine validators have done in its latest period."""
+    """Index of a fault -> the attacks of its Byzantine validators since it last became active."""
     rejected: dict[Rejection, int] = {}
     """The forgeries that validators have rejected so far, by reason."""
 
@@ -103,9 +105,12 @@ def _links_from(world: World, host: SimHost) -> str:
 
 
 def _mark(now_us: int, rules: tuple[LinkRule, ...]) -> str:
+    """The symbol of a link, given the rules that faults have put on it."""
     for rule in rules:
         flapping = rule.flapping
         down = flapping is not None and flapping.is_down(now_us)
+        # A clog holds all messages back. `loss` is a probability in units of 2**-CHANCE_BITS, so
+        # the shift leaves something only if every message is lost.
         if rule.cut or rule.clog is not None or down or rule.loss >> CHANCE_BITS:
             return CUT
     return IMPAIRED if rules else OPEN

@@ -1,4 +1,9 @@
-"""Reads the programme and its holders from a live ledger, with the values of ``chainsim show``."""
+"""Reads the issued tokens and their holders from a running ledger, for the dashboard's tables.
+
+The *programme* is the list of all *series*: the bonds and commodity tokens on the ledger. Each has
+a class, such as "commodity". A vault's *statements* report the stock that backs a commodity token.
+The values are the same as in ``chainsim show``.
+"""
 
 from __future__ import annotations
 
@@ -24,15 +29,17 @@ class Register:
     def __init__(self, ledger: Ledger, statements: Iterable[StockStatement]) -> None:
         state = LedgerState.of(ledger)
         self.programme: Final = programme_of(state, statements=statements)
-        self.series: Final = {each.id: each for each in state.entries(kinds.SERIES).values()}
-        self.parties: Final = {each.id: each for each in state.entries(kinds.PARTY).values()}
+        self.series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
+        self.parties: Final = {party.id: party for party in state.entries(kinds.PARTY).values()}
         self.holdings: Final[dict[str, Counter[str]]] = {id_: Counter() for id_ in self.parties}
         """The minor units in all of a party's accounts, by party and asset."""
         accounts = state.entries(kinds.ACCOUNT)
         for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
             self.holdings[accounts[kinds.ACCOUNT, account].owner][asset] += balance.total
         self.cash_accounts: Final = {
-            each.id: each.cash_account for each in ledger.genesis.accounts if each.cash_account
+            account.id: account.cash_account
+            for account in ledger.genesis.accounts
+            if account.cash_account
         }
         classes = defaultdict(list)
         for token in self.programme.tokens:
@@ -46,17 +53,18 @@ class Register:
                 self.groups.update({token.id: [token] for token in classes[name]})
 
     def can_add(self, tokens: list[Token]) -> bool:
-        """Whether quantities have a sum. Those of two currencies or two commodities have none."""
+        """Whether the tokens' quantities can be added up: they have the same unit and commodity."""
         return len({(token.unit, self.series[token.id].metal) for token in tokens}) == 1
 
     def held(self, party: str, tokens: list[Token]) -> list[int]:
         """A party's holdings of those tokens of which it has any."""
-        own = self.holdings[party]
-        return [own[token.id] for token in tokens if token.id in own]
+        holdings = self.holdings[party]
+        return [holdings[token.id] for token in tokens if token.id in holdings]
 
 
 class RegisterReader:
-    """Follows the ledger of a most advanced honest validator on the run's own branch."""
+    """Keeps a ``Register`` up to date with the ledger of the most advanced honest validator. After
+    a fork, it follows the branch on which the run's figures are measured."""
 
     def __init__(self) -> None:
         self._register: Register | None = None

@@ -34,6 +34,7 @@ _DELETIONS: Final = {
     "ctrl-k": (1, _LINE),
 }
 _STEPS_BACK: Final = {"up": 1, "ctrl-p": 1, "down": -1, "ctrl-n": -1}
+"""The keys that move through the history, each with its step towards older lines."""
 _HELP_WIDTH: Final = 76
 """The width of a line of help, which fits a terminal of 80 columns with its indentation."""
 
@@ -49,8 +50,9 @@ class Prompt:
         self.note = ""
         """The mistake or the completions, shown until the next key."""
         self.words_after: Callable[[str], Sequence[str]] = lambda _: ()
-        """The words that may follow a text."""
+        """Returns the words that may follow a text. The prompt's owner sets this, for Tab."""
         self.help_for: Callable[[str], Sequence[str]] = lambda _: ()
+        """Returns the lines of help for the text typed so far."""
         self._details: list[str] = []
         """The further lines of the mistake, which take the place of the help."""
         self._deleted = ""
@@ -73,6 +75,7 @@ class Prompt:
                 self._on_answer(text.strip())
             except Refused as error:
                 self.note, *self._details = str(error).split("\n")
+            # The prompt stays open only if there is a mistake to show.
             return bool(self.note)
         if key in _MOVES:
             cursor = self._reach(*_MOVES[key])
@@ -110,8 +113,9 @@ class Prompt:
         """Extends the word before the cursor as far as all its completions agree."""
         word = re.split("[ =,;]", self.before)[-1]
         known = self.words_after(self.before.removesuffix(word))
+        # A slash is a part of an account's name (bank-a/cash), or separates groups (v0/v1).
         if not any(name.startswith(word) for name in known):
-            word = word.rpartition("/")[2]  # not an account, so the slash separates groups
+            word = word.rpartition("/")[2]
         matches = [name for name in dict.fromkeys(known) if name.startswith(word)]
         self.before += commonprefix(matches)[len(word) :]  # noqa: RUF071 - no paths
         if len(matches) > 1:

@@ -1,4 +1,9 @@
-"""Measures a live run's figures and settlements, in the same way as its final summary."""
+"""Measures a running simulation's figures for the dashboard, in the same way as its final summary.
+
+A *figure* is the value of a metric, such as the median finality. Figures are computed from *tables*
+with a row for each request and each settlement. That is slow in a large run, so one ``Reading``
+serves many frames, and its successor is computed in stages, a few in each frame.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from chainsim.support import wall_clock
 from scenarios.tables.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
-"""While a run advances, its tables are read so rarely that a frame averages this many rows."""
+"""Limits the cost of measuring: tables with n times this many rows are read every n frames."""
 LARGE: Final = 2_000
 """The number of requests above which a run with assets is measured over several frames."""
 STAGE_NS: Final = 5_000_000
@@ -30,7 +35,8 @@ class Reading:
     """A measurement of the run at one moment: its tables, and the figures for the dashboard."""
 
     def __init__(self, run: LiveRun, tables: Tables | None = None) -> None:
-        """Measures the run at once, unless ``tables`` are given; then ``proceed`` does so."""
+        """Measures the run at once. If ``tables`` are given, calls of ``proceed`` measure them in
+        stages instead."""
         result, is_gradual = run.result, tables is not None
         if tables is None:
             measurement = run.simulation.measurement
@@ -58,6 +64,7 @@ class Reading:
     def for_frame(self, run: LiveRun, tables: Callable[[], Tables], *, is_idle: bool) -> Reading:
         """Returns the measurement for the next frame: this one if recent enough, else a new one.
         A large run is measured from ``tables`` over several frames, so that keys don't wait."""
+        # `place` changes whenever the run moves. Its first item changes when the run is rewound.
         place = run.place
         is_same_execution = place[0] == self._place[0]
         self._frames_left -= 1
@@ -73,19 +80,23 @@ class Reading:
     def proceed(self) -> bool:
         """Measures for a short time; returns whether the measurement is complete."""
         deadline_ns = wall_clock.now_ns() + STAGE_NS
+        # Iterating executes the stages, and `all` stops at the first one that ends too late.
         return all(wall_clock.now_ns() <= deadline_ns for _ in self._stages)
 
     def rows(self, service: Service) -> dict[str, list[Measured]]:
         """Groups the figures by display row; availability is recomputed from ``service``."""
         present = Tables(requests=replace(self.requests, service=service))
+        # A row whose metric is shown even at zero exists from the start, in the metrics' order.
         rows: dict[str, list[Measured]] = {
-            it.row: [] for it in METRICS.values() if it.row and it.shows_zero and not it.repeats
+            metric.row: []
+            for metric in METRICS.values()
+            if metric.row and metric.shows_zero and not metric.repeats
         }
         figures = {
             name: measure(name, present) if METRICS[name].row == SERVICE else read
             for name, read in self._figures.items()
         }
-        for figure in worth_showing({name: it for name, it in figures.items() if it}):
+        for figure in worth_showing({name: figure for name, figure in figures.items() if figure}):
             if figure.value or figure.metric.unit != "rate":  # a rate needs two events
                 rows.setdefault(figure.metric.row, []).append(figure)
         return rows

@@ -1,4 +1,13 @@
-"""The data from which a frame is drawn, and its collection from a run."""
+"""The ``Scene``: all data from which the dashboard's panels draw one frame.
+
+Its fields are collected for each frame, and its ``lazy`` properties are computed at most once, if a
+panel asks for them. Some terms:
+
+- A *member* is a validator of the current committee (validator set).
+- A *lane* is a validator's timeline, and a *stretch* a time in which it has one state.
+- A *ballot* is the voting on one block in one view. The *waterfall* shows it as bars.
+- A *check* tests one property of the run, such as agreement.
+"""
 
 from __future__ import annotations
 
@@ -45,6 +54,7 @@ from scenarios.derived_facts import LONG_RUN_US
 from scenarios.schema import Scenario
 
 MIN_AXIS_US: Final = 30_000_000
+"""The shortest span of the time axis."""
 WINDOWS_US: Final = (5_000_000, 10_000_000, 20_000_000)
 """The times that the lanes cover in turn while a run is young. The last one then stays."""
 
@@ -55,6 +65,7 @@ class Property(msgspec.Struct, frozen=True):
     name: str
     kind: str
     breaches: int
+    """The number of violations."""
     first: str = ""
     """Description of the first violation."""
     at_us: int = 0
@@ -71,7 +82,7 @@ class Property(msgspec.Struct, frozen=True):
 
 
 class Statement(NamedTuple):
-    """A note with a verdict; one without a label adds to the result."""
+    """A line of the verdict on a run. One without a label continues the line before it."""
 
     label: str
     tone: Tone
@@ -92,15 +103,19 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     unable: dict[NodeId, Inability | None]
     """For each node, the reason why it couldn't vote even if all its links worked."""
     margin: Margin
+    """How many more validators can fail before the network halts."""
     groups: tuple[tuple[NodeId, ...], ...]
     """Connected components of the running nodes, the one with the most votes first."""
     ledger: LedgerStatus
     properties: tuple[Property, ...]
     service: Service
+    """The periods so far in which the network served its clients, or failed to."""
     faults: tuple[FaultLine, ...] = ()
-    """The periods of the faults so far, which say whether a request has met them."""
+    """The periods of the faults so far, each with whether any request was exposed to it."""
     shortfalls: tuple[Shortfall, ...] = ()
+    """The times at which a vault reported less stock than its tokens need."""
     reading: Reading
+    """The latest measurement of the run, which may be some frames old."""
     figures: dict[str, list[Measured]]
     """The figures to show, keyed by the name of their dashboard row."""
     now_us: int
@@ -123,6 +138,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether the table of votes takes the place of the waterfall."""
     fork: Fork | None = None
     kept_out: tuple[KeptOut, ...] = ()
+    """The requests that a censoring validator has kept out of the blocks."""
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
@@ -168,11 +184,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def absent(self) -> dict[NodeId, Inability]:
         """The members that take no part now, each with the reason."""
-        return {node: each.why for node, each in self.voters.absent_at(self.now_us).items()}
+        return {node: absence.why for node, absence in self.voters.absent_at(self.now_us).items()}
 
     @lazy
     def alone(self) -> list[NodeId]:
-        """The members that count for the margin, but vote again only under a new leader."""
+        """The members that have asked for a view change alone. They count for the margin, but vote
+        again only under a new leader."""
         able = self.margin.taking_part
         return [node for node in able if self.absent.get(node) is Inability.ALONE]
 
@@ -186,17 +203,21 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def present(self, node: NodeId) -> list[Stretch]:
         """A node's stretches that last now, the worst first."""
-        own = self.stretches.get(node, [])
-        lasting = [each for each in reversed(own) if each.from_us <= self.now_us < each.until_us]
-        return sorted(lasting, key=lambda each: -each.mark.state)
+        stretches = self.stretches.get(node, [])
+        lasting = [
+            stretch
+            for stretch in reversed(stretches)
+            if stretch.from_us <= self.now_us < stretch.until_us
+        ]
+        return sorted(lasting, key=lambda stretch: -stretch.mark.state)
 
     @lazy
     def troubles(self) -> dict[NodeId, Stretch]:
         """The members that are not well now, each with its worst trouble."""
         worst = {}
         for node in self.committee.ids:
-            if own := [each for each in self.present(node) if each.mark.is_trouble]:
-                worst[node] = own[0]
+            if troubles := [stretch for stretch in self.present(node) if stretch.mark.is_trouble]:
+                worst[node] = troubles[0]
         return worst
 
     @lazy
@@ -206,13 +227,18 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         if self.zoom_us is not None:
             return min(self.zoom_us, self.now_us + 1)
         starts_us = [line.from_us for line in self.model.history.faults[:1]]
-        starts_us += [each.from_us for each in self.service.periods[:2] if each.state != "serving"]
+        starts_us += [
+            period.from_us for period in self.service.periods[:2] if period.state != "serving"
+        ]
         since_us = self.now_us - min(starts_us, default=self.now_us)
         # A run of days is played too fast for a window of seconds.
         if self.mode == "OVER" or self.now_us > LONG_RUN_US:
             return self.now_us
+        # Show a quarter more than the time since the first trouble, so that its start is visible.
         troubled_us = min(self.now_us, since_us * 5 // 4)
-        window_us = next((each for each in WINDOWS_US if each > self.now_us), WINDOWS_US[-1])
+        window_us = next(
+            (span_us for span_us in WINDOWS_US if span_us > self.now_us), WINDOWS_US[-1]
+        )
         return max(troubled_us, min(window_us, self.info.duration_us))
 
     @lazy
@@ -226,6 +252,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return min(end_us, self.info.duration_us)
 
     def fork_account(self, name: Name = str) -> ForkAccount:
+        """Describes the fork in words. ``name`` maps a validator's id to the text to show."""
         assert self.fork is not None
         info = self.info
         return account_of(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
@@ -269,20 +296,24 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def view(self) -> View:
-        """The view that most validators are in; during a view change, the last view entered. If
-        that majority is less than a quorum, it is at least the last view that a quorum entered."""
+        """The consensus view to show: the one that most validators are in, or during a view change
+        the last one entered. If they are fewer than a quorum, it is at least the last view that a
+        quorum entered."""
         committee, nodes = self.committee, self.voting
         height = 0
         if self.info.protocol.rounds:  # rounds of earlier heights don't count
             height = self.model.height
-            nodes = tuple(it for it in nodes if it.executed >= height)
+            nodes = tuple(node for node in nodes if node.executed >= height)
+        # View changes are keyed by a tuple that begins with (epoch, height).
         places = self.model.history.view_changes.items()
         changes = [change for place, change in places if place[:2] == (committee.epoch, height)]
-        entered = [it.view for it in nodes if it.active] + [c.view for c in changes if c.entered]
+        entered = [node.view for node in nodes if node.active] + [
+            change.view for change in changes if change.entered
+        ]
         common, count = most_common_view(nodes) if nodes else (max(entered, default=0), 0)
         views = [view for view in entered if view <= common]
         if count < committee.quorum:
-            views += [c.view for c in changes if len(c.entered) >= committee.quorum]
+            views += [change.view for change in changes if len(change.entered) >= committee.quorum]
         return max(views, default=0)
 
     @lazy
@@ -303,7 +334,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def voting(self) -> tuple[NodeProbe, ...]:
         """The running committee members that have entered the current epoch."""
         committee = self.committee
-        nodes = [it for it in self.probe.nodes if it.up and it.epoch == committee.epoch]
+        nodes = [node for node in self.probe.nodes if node.up and node.epoch == committee.epoch]
         for index, node in enumerate(nodes):
             # A replica with rounds is active as soon as it asks for one, before the round begins.
             is_current = self.info.protocol.rounds and node.executed >= self.model.height
@@ -338,7 +369,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
     """The nodes' most common current or pending view (the highest in a tie), and its count."""
-    return max(Counter(node.view for node in nodes).items(), key=lambda it: (it[1], it[0]))
+    return max(Counter(node.view for node in nodes).items(), key=lambda entry: (entry[1], entry[0]))
 
 
 def statements(result: RunResult) -> list[Statement]:
@@ -353,6 +384,7 @@ def statements(result: RunResult) -> list[Statement]:
     concerns = "; ".join(
         (*verdict.failures(result), *harms.money(result), *phrases, *verdict.proof(result))
     )
+    # `closing` has the verdict and exit code, and `concerns` all that went wrong in the run.
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     # The brief wording takes the tone's colour, and so must say why it isn't green.
     if outcome.tone == "warning" and concerns and not outcome.violated:
@@ -363,7 +395,7 @@ def statements(result: RunResult) -> list[Statement]:
         briefs.append(f"violation {how} by the scenario, exit 0")
     return [
         Statement("RESULT", outcome.tone, first, (*briefs, f"exit {code}")),
-        *(Statement("", outcome.tone, it) for it in rest),
+        *(Statement("", outcome.tone, text) for text in rest),
     ]
 
 
@@ -371,12 +403,13 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
     """The current status of every check, with its verdict once the run is over."""
     result = run.result
     verdicts = {} if result is None else {check.name: check for check in result.checks}
-    found = []
+    statuses = []
     run.simulation.suite.catch_up()
-    for check in (it for it in run.simulation.suite.checks if it.is_listed()):
+    for check in (check for check in run.simulation.suite.checks if check.is_listed()):
         verdict = verdicts.get(check.name)
         breaches = len(check.findings)
         first = str(check.findings[0]) if breaches else ""
+        # A check can fail at the end of the run without having recorded a finding.
         if verdict is not None and not verdict.ok and not breaches:
             breaches, first = 1, verdict.detail
         at_us = check.findings[0].at_us if check.findings else 0
@@ -386,5 +419,5 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
             reason = "" if verdict.judged else verdict.detail
         kind = (verdict or check.result()).kind if breaches else check.kind
         applies = not isinstance(check, NotApplicable)
-        found.append(Property(check.name, kind, breaches, first, at_us, detail, reason, applies))
-    return tuple(found)
+        statuses.append(Property(check.name, kind, breaches, first, at_us, detail, reason, applies))
+    return tuple(statuses)

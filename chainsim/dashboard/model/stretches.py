@@ -1,5 +1,9 @@
-"""The states of each validator over time. Its lane, its row and the network's health follow from
-these stretches, and so can't contradict each other."""
+"""Collects the states of each validator over time, for the dashboard.
+
+A *stretch* is a time in which a node has one state, such as down or catching up; its *mark* holds
+that state. A validator's lane (timeline), its status row and the network's health all follow from
+the same stretches, and so can't contradict each other.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ ABSENT_STATES: Final = {
     Inability.PAUSED: LaneState.FROZEN,
     Inability.DOWN: LaneState.DOWN,
 }
-"""The absences that a lane doesn't show as ``CANNOT_VOTE``."""
+"""The state to show for each reason why a validator can't vote; any other is ``CANNOT_VOTE``."""
 
 NodeStretch = tuple[NodeId, Stretch]
 
@@ -38,9 +42,10 @@ NodeStretch = tuple[NodeId, Stretch]
 def stretches_of(
     log: LaneLog, voters: Voters, probe: Probe, faults: Sequence[Fault], fork: Fork | None
 ) -> dict[NodeId, list[Stretch]]:
-    """The stretches of all nodes, and of members that run no node. They may overlap."""
+    """Maps each node to its stretches, which may overlap. It includes members of the validator set
+    that run no node."""
     stretches = {node.id: list(log.conditions(node.id)) for node in probe.nodes}
-    # Of two stretches with the same state, the later one in the list gives the name.
+    # If two stretches have the same state, the later one in the list supplies the label.
     further = [*_under_faults(log.history, probe, faults), *_absences(voters)]
     further += _outside(voters, list(stretches))
     if fork:
@@ -56,7 +61,8 @@ def stretches_of(
 def _absences(voters: Voters) -> Iterator[NodeStretch]:
     """Yields the times in which members took no part."""
     for absence in voters.absences:
-        # The wait for the first boot is no failure. ``LaneLog`` has a crash at the very start.
+        # Being down from time 0 is the wait for the first boot, which is no failure. If the node
+        # really crashed at time 0, `log.conditions` has that stretch.
         if absence.why is Inability.DOWN and not absence.from_us and absence.until_us:
             continue
         mark = Mark(ABSENT_STATES.get(absence.why, LaneState.CANNOT_VOTE), absence.why)
@@ -66,7 +72,7 @@ def _absences(voters: Voters) -> Iterator[NodeStretch]:
 def _outside(voters: Voters, nodes: Sequence[NodeId]) -> Iterator[NodeStretch]:
     """Yields the times in which nodes were not in the validator set."""
     former: set[NodeId] = set()
-    ends_us = [*(each.from_us for each in voters.sets[1:]), NEVER_US]
+    ends_us = [*(successor.from_us for successor in voters.sets[1:]), NEVER_US]
     for validators, until_us in zip(voters.sets, ends_us, strict=True):
         for node in nodes:
             if node not in validators.members:
@@ -86,6 +92,8 @@ def _under_faults(history: History, probe: Probe, faults: Sequence[Fault]) -> It
             state = LaneState.ALL_IMPAIRED
         mark = Mark(state, fault=line.index)
         for node in filter(nodes.__contains__, line.nodes):
+            # A diverged ledger stays wrong for good. The kinds in `ABSENCES` stop or disconnect a
+            # node, and those in `EVENTS` take only an instant, so neither is marked here.
             if line.kind == "diverge" and nodes[node].diverged:
                 yield node, Stretch(line.from_us, NEVER_US, mark)
             elif line.kind not in (*ABSENCES, *EVENTS):

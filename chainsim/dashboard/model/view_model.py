@@ -1,4 +1,7 @@
-"""The dashboard's model of a run, built from trace records and the run's ``History``.
+"""The dashboard's model of a run: its blocks, votes, balances and event log.
+
+It is built from the *trace*, the stream of records that a simulation emits. A *notable* record is
+one that the event log shows by default, and to which the user can jump.
 
 The record handlers are on the simulation's hot path: they only count and store, and leave
 formatting and sorting to the panels.
@@ -45,6 +48,7 @@ from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
 
 HALTS: Final = {"SERIES_HALT": "halted", "SERIES_RESUME": "resumed"}
+"""The transactions that stop and resume trading in a bond or token, with their words in the log."""
 LOG_KEPT: Final = 4_000
 """Number of recent records that the event filter can search."""
 NEWS_KEPT: Final = 1_000
@@ -58,6 +62,7 @@ class ViewModel:
         self.info = info
         self.history: Final = log.history
         self._copies: Final = log.copies
+        """The positions in the chain of requests that repeat an earlier one."""
         self._requests: Final = log
         self._plan: Final = context.plan
         self._licences: Final = LicenceChanges()
@@ -66,14 +71,17 @@ class ViewModel:
         self.catching_up: set[NodeId] = set()
         """The admitted validators that can't vote yet."""
         self.candidates: Final = log.candidates
-        """The nodes that follow the chain for an ``admit`` that has not ended."""
+        """The nodes that have applied for the validator set, and follow the chain meanwhile."""
         self.ballots: Final = Ballots(log.history, context)
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
         self.height: Sequence = 0
         """Height of the highest block that an honest node has executed."""
         self.accused: Final[dict[tuple[NodeId, str], None]] = {}
+        """An ordered set of (validator, kind of misbehaviour) that honest nodes have proved."""
         self.violated: Final[dict[str, None]] = {}
+        """An ordered set of the names of the violated checks."""
         self.stable: Sequence = 0
+        """The height of the newest stable checkpoint."""
         self.money: Final = Money(info.opening)
         self.subjects: Final = (
             Subjects.of(context.genesis) if context.genesis else Subjects(Units())
@@ -84,7 +92,8 @@ class ViewModel:
         self.milestones: Final[list[Accused | notices.Notice]] = []
         """The first proof against each validator, changes of the validator set, and halts."""
         self.doubted: Sequence = 0
-        """The last block with a statement of stock, once any may have told of a shortfall."""
+        """The height of the last vault statement; 0 until one may have reported too little
+        stock."""
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -121,10 +130,11 @@ class ViewModel:
     def events(self) -> list[Record]:
         """All records that the filter can find, in order. ``news`` reaches back the furthest."""
         records = [*self.log, *self.receipts]
+        # Add the news that the other two queues have already dropped.
         for record in self.news:
-            kept = self.receipts if isinstance(record, notices.Business) else self.log
-            first_us = kept[0].at_us
-            if record.at_us < first_us or (record.at_us == first_us and record not in kept):
+            queue = self.receipts if isinstance(record, notices.Business) else self.log
+            first_us = queue[0].at_us
+            if record.at_us < first_us or (record.at_us == first_us and record not in queue):
                 records.append(record)
         return sorted(records, key=lambda record: record.at_us)
 
@@ -152,8 +162,8 @@ class ViewModel:
         is_entered = record.event == "new-view-entered"
         change = self.history.change_of(record)
         if change is not None:
-            first = change.entered if is_entered else change.callers
-            (self._mark_notable if first == {record.node} else self.news.append)(record)
+            nodes_so_far = change.entered if is_entered else change.callers
+            (self._mark_notable if nodes_so_far == {record.node} else self.news.append)(record)
 
     def _on_epoch(self, record: Reached) -> None:
         """Announces a new validator set when the first node enters it, and when a newcomer does."""
@@ -170,6 +180,7 @@ class ViewModel:
         self.catching_up = behind
 
     def _announce_licences(self, at_us: int, block: Block) -> None:
+        """Logs a block's changes of licence. A later stage of a change replaces the earlier one."""
         for receipt, body in licence_steps(block):
             index = self._requests.step_of(block.batch.requests[receipt.index].digest)
             step = None if index is None else self._plan[index]
@@ -216,6 +227,7 @@ class ViewModel:
         self._log(record)
 
     def _follow_tokens(self, at_us: int, block: Block) -> None:
+        """Notes a block's trading halts, and the vault statements that may report a shortfall."""
         for receipt in block.receipts:
             if receipt.type in HALTS and receipt.code == OK:
                 series = dict(receipt.data)["series"]
@@ -227,13 +239,16 @@ class ViewModel:
                 self.doubted = self.height
 
     def _keep_receipts(self, at_us: int, block: Block) -> None:
+        """Keeps the receipts that the event log can show. Refusals are also important news."""
         for receipt in all_receipts(block):
+            # A receipt without a client is of the ledger's own action, such as an expiry.
             if not receipt.client:
                 self.receipts.append(notices.Business(at_us, "", receipt))
             elif (receipt.type, receipt.code) == ("PRICE_FIX", E_DUP):
                 continue  # An issue goes on at the day's existing price.
             elif receipt.postings or receipt.code != OK or limit_lapses(receipt.data):
                 operation = block.batch.requests[receipt.index].operation
+                # A probe is an empty transaction that only tests the network.
                 if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
                     self.receipts.append(notices.Business(at_us, "", receipt, operation))
                     if receipt.code != OK:

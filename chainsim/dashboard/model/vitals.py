@@ -1,6 +1,9 @@
-"""The facts of the four tiles as values: the network's health, its quorum, its money and its speed.
+"""Computes the facts for the four tiles at the dashboard's top: health, quorum, money and speed.
 
-``sentences/`` and ``panels/tiles.py`` only put them into words.
+Each ``*_of`` function reads a ``Scene``, the data of one frame, and returns plain values.
+``sentences/`` and ``panels/tiles.py`` only put them into words. A *member* is a validator of the
+current validator set, and a *trouble* is a time in which one is down, cut off or otherwise
+impaired.
 """
 
 from __future__ import annotations
@@ -26,8 +29,7 @@ class Health(Enum):
     HEALTHY = auto()
     """No outage is under way, and every validator takes part. Parties don't count."""
     DEGRADED = auto()
-    """A validator is not well, links are cut, the ledger is overloaded, or a rule was violated.
-    Its "since" is the start of the oldest present cause."""
+    """A validator has trouble, links are cut, the ledger is overloaded, or a rule was violated."""
     STOPPED = auto()
     """There is no quorum, no validator to lead it, or another outage is under way."""
     FORKED = auto()
@@ -97,8 +99,10 @@ def network_of(scene: Scene) -> Network:
         return Network(Health.STARTING, 0)
     if scene.outages and not scene.outages[-1].is_over:
         return Network(Health.STOPPED, scene.outages[-1].from_us)
-    if scene.margin.halted and not scene.margin.needs_byzantine:  # no time has passed yet
+    # A halt that begins in this instant is not recorded as an outage yet.
+    if scene.margin.halted and not scene.margin.needs_byzantine:
         return Network(Health.STOPPED, scene.now_us)
+    # Collect the times at which the present causes of a degradation began.
     causes_us = [trouble.from_us for trouble in scene.troubles.values()]
     causes_us += [check.at_us for check in scene.properties if check.is_unsafe]
     if scene.service.periods[-1].state != "serving":
@@ -140,6 +144,7 @@ def quorum_of(scene: Scene) -> Quorum:
     has_unreliable = any(
         (node.byzantine or node.diverged) and node.id not in scene.absent for node in scene.voting
     )
+    # `margin.more` failures halt the network, so one fewer is spare.
     voting, spare = len(margin.taking_part) - alone, max(0, margin.more - alone - 1)
     if margin.lacks_leader:
         voting = len(set(scene.committee.ids).difference(scene.absent))
@@ -149,13 +154,14 @@ def quorum_of(scene: Scene) -> Quorum:
     lacks_leader = margin.lacks_leader or "no-leader" in states
     if margin.halted or lacks_leader or voting < margin.quorum:
         spare = -1
-    if margin.halted:  # the margin then counts all votes, unless those would make a quorum
+    # The margin of a halted network counts Byzantine votes too, unless they would make a quorum.
+    if margin.halted:
         has_unreliable = margin.needs_byzantine and not lacks_leader
     return Quorum(voting, margin.quorum, spare, has_unreliable, lacks_leader)
 
 
 def safety_of(scene: Scene) -> Safety:
-    """Reads the books, the checks and the vaults' statements."""
+    """Judges whether money is safe, from the balances, the checks and the vaults' reports."""
     books = scene.model.money
     is_broken = books.unequal() or books.half_settled or books.overdrawn
     is_violated = any(check.is_unsafe for check in scene.properties)
@@ -168,7 +174,8 @@ def safety_of(scene: Scene) -> Safety:
 
 
 def backed_ppm(token: Token) -> int | None:
-    """The backed share of a token whose vault has reported a shortfall; None for any other."""
+    """The share of a token that its vault's stock backs, in parts per million; None unless the
+    vault has reported a shortfall."""
     if token.refused_backing:
         return token.refused_backing.backed_ppm
     return token.backing.backed_ppm if token.backing and token.backing.is_short else None
@@ -193,7 +200,9 @@ def speed_of(scene: Scene) -> Speed:
         flow = Flow.OVERLOADED
     elif dry_us >= RECENT_US:
         flow = Flow.WAITING
-    elif any(each.is_over and now_us - each.until_us < RECENT_US for each in scene.outages[-1:]):
+    elif any(
+        outage.is_over and now_us - outage.until_us < RECENT_US for outage in scene.outages[-1:]
+    ):
         flow = Flow.RESUMED
     else:
         flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE

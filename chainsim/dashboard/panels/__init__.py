@@ -1,4 +1,8 @@
-"""The panels: one pure function each, from a scene and a size to rows of text."""
+"""The table of the dashboard's panels, and a cache for their drawn rows.
+
+Each panel is a pure function from a ``Scene`` (the data of one frame) and a size to rows of styled
+text. Each ``_*_key`` function returns the parts of the scene on which a panel's rows depend.
+"""
 
 from __future__ import annotations
 
@@ -108,21 +112,22 @@ class PanelCache:
         if key is None:
             return self._draw(name, scene, width, height)
         # Each execution has its own model, so rewinding invalidates the cache.
-        wanted = (scene.model, key(scene))
+        cache_key = (scene.model, key(scene))
         place = (name, width, height)
         known = self._known.get(place)
-        if known is None or known[0] != wanted:
-            known = self._known[place] = (wanted, self._draw(name, scene, width, height))
+        if known is None or known[0] != cache_key:
+            known = self._known[place] = (cache_key, self._draw(name, scene, width, height))
         return known[1]
 
     def opened(
         self, scene: Scene, block: BlockRow, width: int, height: int, page: int
     ) -> list[Row]:
-        """A page of an opened block, whose thousands of receipts are too slow for each frame."""
-        wanted = (block.hash, page, scene.fork is None)
+        """Draws a page of an opened block. It is cached, since a block can have thousands of
+        receipts."""
+        cache_key = (block.hash, page, scene.fork is None)
         place = ("block", width, height)
-        if place not in self._known or self._known[place][0] != wanted:
-            self._known[place] = (wanted, chain.opened_block(scene, block, width, height, page))
+        if place not in self._known or self._known[place][0] != cache_key:
+            self._known[place] = (cache_key, chain.opened_block(scene, block, width, height, page))
         return self._known[place][1]
 
     def _draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
@@ -136,6 +141,7 @@ class PanelCache:
 
 
 def _title(title: str, scene: Scene, name: str, width: int) -> Row:
+    """The title row of the panel ``name``, with a note on its present content."""
     note = ""
     if name == "log" and scene.filter:
         note = f" with {scene.filter!r}"
@@ -152,7 +158,7 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
     if name == "due" and (until_us := scene.market.extended_until_us):
         note = f": the day is extended, at most until {scene.info.clock.time(until_us)}"
     if name == "properties":
-        broken = sum(1 for each in scene.properties if each.breaches)
-        judged = sum(1 for each in scene.properties if not each.unjudged)
+        broken = sum(1 for check in scene.properties if check.breaches)
+        judged = sum(1 for check in scene.properties if not check.unjudged)
         note = f": {broken} VIOLATED" if broken else f": {judged} hold so far"
     return heading(title + note, width)

@@ -1,4 +1,9 @@
-"""The list of the latest blocks with their transactions, and the overlay of an opened block."""
+"""The dashboard's lists of the latest blocks, and the full-screen page of an opened block.
+
+A block has a *receipt* (result) for each transaction, and *system receipts* for what the ledger did
+by itself, such as letting a trade expire. ``Subjects`` knows the assets and accounts that their
+descriptions mention.
+"""
 
 from __future__ import annotations
 
@@ -31,14 +36,16 @@ class ReceiptLine(NamedTuple):
     """A transaction, or an action of the ledger itself, in words."""
 
     name: str
+    """The sender and the request's number, as in ``bank-a#3``, or else ``ledger``."""
     text: str
     refusal: str = ""
+    """The reason why the transaction was refused; empty if it was accepted."""
     brief: str = ""
-    """A proposed trade without its terms."""
+    """A shorter text for a proposed trade, without its terms; otherwise empty."""
 
 
 def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
-    """Words a block's receipt; the system receipts follow those of the transactions."""
+    """Describes the receipt at ``position``. System receipts come after the transactions'."""
     if position >= len(block.receipts):
         receipt = block.system_receipts[position - len(block.receipts)]
         return ReceiptLine("ledger", system_line(receipt.type, dict(receipt.data), subjects))
@@ -58,11 +65,12 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     model = scene.model
     selected = scene.chosen[0] if scene.chosen else None
     shown = [block for block in model.blocks if block.height <= (selected or model.height)]
+    # Newest first, and at most as many as fit below the heading.
     shown = shown[-1:-height:-1]
     times = scene.stamps([block.at_us for block in shown], 1 if scene.info.clock.is_real else 2)
-    at = scene.info.say("time view")
-    at = at.rjust(max(map(len, times), default=8) + 5)
-    rows = [row(span(f" height {at} hash     txs refused executed", "head"))]
+    time_heading = scene.info.say("time view")
+    time_heading = time_heading.rjust(max(map(len, times), default=8) + 5)
+    rows = [row(span(f" height {time_heading} hash     txs refused executed", "head"))]
     for block, time in zip(shown, times, strict=True):
         rows.append(_summary(scene, block, time, is_selected=block.height == selected))
         if len(rows) >= height:
@@ -88,14 +96,15 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
         content, text = block.content, span("")
         if content and (content.receipts or content.system_receipts):
             line = _line(content, 0, scene.model.subjects)
-            whole = "refused: " * bool(line.refusal) + line.text
-            wordings = whole, line.brief or whole
+            full_text = "refused: " * bool(line.refusal) + line.text
+            wordings = full_text, line.brief or full_text
             text = span(fitting(wordings, width - 1 - length_of(head)), "warn" * bool(line.refusal))
         rows.append(row(*head, text))
     return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 
 
 def _summary(scene: Scene, block: BlockRow, time: str, *, is_selected: bool) -> Row:
+    """A block's row: height, time, view, hash, counts, and how many validators executed it."""
     ballot = scene.model.ballots.of_block(block.height)
     members = scene.model.ballots.committee(block.height).ids
     executed = [ballot is not None and id_ in ballot.block.executed for id_ in members]

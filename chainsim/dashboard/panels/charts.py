@@ -1,4 +1,8 @@
-"""The charts below the lanes: the requests that became final, and the wait for finality."""
+"""The dashboard's two bar charts: the requests that became final, and the wait for finality.
+
+They stand below the *lanes* (the validators' timelines), and share their time axis. An outage is
+drawn as a *band*, a labelled strip in the bottom row of the first chart.
+"""
 
 from __future__ import annotations
 
@@ -22,10 +26,11 @@ MIN_WAIT_SCALE_US: Final = 5_000_000
 
 
 def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
-    """Draws both charts in ``height`` rows. Outages are bands at the foot of the first, and the
-    second includes the wait of open requests."""
+    """Draws both charts in ``height`` rows together. The waits include those of open requests."""
     finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
+    # `per_second` formats a rate that is given per hour.
     rate = per_second(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
+    # "flow" and "heat" name colour gradients of the palette.
     flow = _bars(finals, height - height // 2, "flow", 1)
     _mark_outages(scene, axis, finals, flow[-1])
     heat = _bars(waits_us, height // 2, "heat", MIN_WAIT_SCALE_US)
@@ -40,6 +45,7 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
             cells(peak, columns.labels - columns.name - len("peak ")),
         )
         for line in bars:
+            # Join neighbouring cells that look the same into one span.
             joined = ((glyph * len(list(same)), style) for (glyph, style), same in groupby(line))
             # The label stands at the foot, where even the lowest bars are.
             head = label if line is bars[-1] else row(" " * columns.labels)
@@ -49,6 +55,7 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
 
 def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> list[list[Span]]:
     """The rows of a bar chart from the top down. Any value above zero has a bar."""
+    # A cell has eight steps of height, and a bar's length is counted in those steps.
     steps, top = len(BARS) - 1, max(min_top, *values)
     lengths = [ceil(value * steps * height / top) for value in values]
     rows = []
@@ -63,24 +70,26 @@ def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> li
 
 
 def _mark_outages(scene: Scene, axis: TimeAxis, finals: list[int], line: list[Span]) -> None:
-    """Puts each outage's band into a row of cells. Only a present one is solid."""
+    """Overwrites cells of ``line`` with a band for each outage. Only an ongoing one is solid."""
     columns = list(enumerate(pairwise(axis.edges_us)))
     for outage in scene.outages:
         if outage.until_us <= axis.edges_us[0]:
             continue
-        # The time that a finished run gave its checks is no part of an outage.
+        # A finished run goes on for a while for its checks. That time is no part of an outage.
         until_us = outage.until_us if outage.is_over or scene.mode == "OVER" else axis.edges_us[-1]
-        own = [
-            place for place, (start, end) in columns if start < until_us and outage.from_us < end
+        covered = [
+            column for column, (start, end) in columns if start < until_us and outage.from_us < end
         ]
         names: tuple[str, ...] = f"stopped {long_duration(outage.length_us)}", "stopped", "stop"
         # Results can arrive without an honest quorum. The band then begins after the last of them,
         # and is shorter than the outage.
-        if served := [place for place in own[1:-1] if finals[place]]:
-            own, names = own[own.index(served[-1]) + 1 :], names[1:]
-        # A cell at either end may also have results, whose bar must not lose its foot.
-        own = [place for place in own if not finals[place]] or own
-        if own:
+        if served := [column for column in covered[1:-1] if finals[column]]:
+            covered, names = covered[covered.index(served[-1]) + 1 :], names[1:]
+        # The first or last column may also have results. Keep the bottom cell of their bar.
+        covered = [column for column in covered if not finals[column]] or covered
+        if covered:
             styles = ("fail.word", "fail.fill") if outage.is_over else ("fail.pill", "solid")
-            spans = band(UNABLE[0], names, own[-1] + 1 - own[0], *styles)
-            line[own[0] : own[-1] + 1] = [(char, style) for text, style in spans for char in text]
+            spans = band(UNABLE[0], names, covered[-1] + 1 - covered[0], *styles)
+            line[covered[0] : covered[-1] + 1] = [
+                (char, style) for text, style in spans for char in text
+            ]

@@ -1,4 +1,7 @@
-"""The panel of the day: settled against due value over time, open sales and the run's totals."""
+"""The dashboard's panel of the business day: how much of the value that was due has settled.
+
+It has a gauge and a chart of that, the auctions and offers that are open, and the run's totals.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
     texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
-    # Trades count in their cash, so the line of another asset must not pass for the whole run.
+    # A trade's value counts in its currency, so that currency's line stands for the whole run.
     cash_first = sorted(money.totals, key=lambda line: line.asset != market.currency)
     for number, line in enumerate(cash_first):
         outcomes = totals(market, line.asset, is_exact=False)
@@ -43,6 +46,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
 def _chart(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the running totals over the opening hours, and below them the axis."""
     today, hours, clock = scene.market.day, scene.service.hours, scene.info.clock
+    # The axis covers the whole day, unless the run is short or the market has opening hours.
     from_us, until_us = today.start_us, today.start_us + INTERVALS * today.interval_us
     if scene.info.is_short:
         until_us = scene.axis_us
@@ -50,9 +54,11 @@ def _chart(scene: Scene, width: int, height: int) -> list[Row]:
         from_us, until_us = hours.of_day_at(scene.now_us)
     until_us = max(until_us, scene.now_us)
     edges_us = [from_us + (until_us - from_us) * column // width for column in range(width + 1)]
+    # Each column so far has the running totals of (due, settled).
     columns = [today.at(edges_us[n + 1]) for n in range(width) if edges_us[n] <= scene.now_us]
     rows = []
     for level in reversed(range(height)):
+        # The totals only grow, so a row is empty at the left, then due, and then settled.
         floor = today.due[-1] * level // height
         empty = sum(due <= floor for due, _ in columns)
         paid = sum(settled > floor for _, settled in columns)

@@ -1,4 +1,9 @@
-"""The opening view's trades: one line for each settled deal, refusal and expiry."""
+"""The dashboard's list of trades: one line for each settled deal, refusal and expiry.
+
+The lines are made from *receipts*, the ledger's results of transactions; a ``Business`` is a
+receipt with its transaction. Most lines have several *wordings*, of which the first that fits the
+width is shown. ``Subjects`` knows the assets and accounts that a line mentions.
+"""
 
 from __future__ import annotations
 
@@ -35,10 +40,11 @@ _HOLDER_LIMITS: Final = {
     details.INVESTORS: "max {count} investors",
     details.LOCKED: "locked until {date}",
 }
+"""Short forms of the refusals that come from a limit on who may hold a token."""
 
 
 class Line(NamedTuple):
-    """One line of business, which the event log shows in the same words."""
+    """One line about a receipt. The event log shows it in the same words."""
 
     outcome: Literal["settled", "refused", "expired", "lapsed"]
     wordings: list[str]
@@ -47,7 +53,7 @@ class Line(NamedTuple):
     """The same wordings in colour, for a purchase."""
 
     def fitting(self, width: int) -> str:
-        return next((it for it in self.wordings if cell_len(it) <= width), self.wordings[-1])
+        return next((text for text in self.wordings if cell_len(text) <= width), self.wordings[-1])
 
 
 def deals(scene: Scene, width: int, height: int) -> list[Row]:
@@ -59,7 +65,7 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
             when = f" {short_time(scene, business.at_us):>8} "
             mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
             text = mark + line.fitting(width - len(when + mark))
-            fits = (each for each in line.coloured if length_of(each) <= width - len(when))
+            fits = (wording for wording in line.coloured if length_of(wording) <= width - len(when))
             rows.append(row(span(when, "dim"), *next(fits, row(span(text, style)))))
         if len(rows) == height:
             break
@@ -79,14 +85,20 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
     else:
         body, register = tx.decode_body(business.operation), scene.register
         series = register.series.get(subjects.asset_of(body))
-        moves = is_move(body, subjects.owners.get)
+        is_change_of_custodian = is_move(body, subjects.owners.get)
         for deal in settled_deals(
-            receipt.type, data, receipt.postings, series, register.cash_accounts, is_move=moves
+            receipt.type,
+            data,
+            receipt.postings,
+            series,
+            register.cash_accounts,
+            is_move=is_change_of_custodian,
         ):
             plain = deal_line(deal, receipt.client, subjects, scene.info.party)
             coloured = _purchase(scene, deal)
-            wordings = ["".join(text for text, _ in each) for each in coloured]
+            wordings = ["".join(text for text, _ in wording) for wording in coloured]
             yield Line("settled", wordings or [plain], coloured)
+        # An allotment in an auction lapses if it would break a limit on holders.
         for lapse in limit_lapses(receipt.data).values():
             buyer = scene.info.party(subjects.owners.get(lapse.account, lapse.account))
             reason = refusal_line(lapse.code, lapse.detail, None, subjects)
@@ -97,8 +109,10 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
 
 
 def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
-    """A trade or an issue in columns, or else nothing. In 80 cells, its ``deal_line`` would be cut
-    before the price."""
+    """The coloured wordings of a trade or an allotment, the longest first; none for other deals.
+
+    They are more compact than ``deal_line``, which 80 cells would cut off before the price.
+    """
     subjects = scene.model.subjects
     price = price_of(deal, subjects.units)
     buyer, seller = (subjects.owners.get(account) for account in (deal.taker, deal.giver))
@@ -110,8 +124,8 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)
     # Only a long quantity loses its fraction, to keep the narrow columns in line.
-    rounded = whole_amount(deal.quantity or 0, deal.asset, subjects.units)
-    brief = quantity if len(quantity) <= 14 else rounded
+    in_whole_units = whole_amount(deal.quantity or 0, deal.asset, subjects.units)
+    brief = quantity if len(quantity) <= 14 else in_whole_units
     buyer, seller = scene.info.party(buyer), scene.info.party(seller)
     buys, at, asset = span(" buys ", "dim"), span(" at ", "dim"), span(f" {deal.asset:<5}", "lead")
     wide, narrow = (
@@ -129,7 +143,7 @@ def _at_holder_limit(detail: str, subjects: Subjects) -> str:
         return ""
     fields = refusal.fields
     limit = _HOLDER_LIMITS[refusal.template].format_map(asdict(fields))
-    # The amount is exact, since a rounded one may not fit.
+    # `fields.amount` is the most that the limit allows. A rounded figure might exceed that.
     unit = subjects.units.series.get(fields.asset, "")
     return f"{fields.asset}: {limit}; {subjects.units.text(fields.amount, unit)} fits"
 
@@ -142,7 +156,8 @@ def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
     subject = ", ".join(filter(None, (sender, subjects.asset_of(body))))
     reason = refusal_line(receipt.code, receipt.detail, body, subjects)
     match decode_refusal(receipt.detail):
-        case details.Detail(details.ISSUANCE_CAP, fields):  # its two long sums would be cut
+        case details.Detail(details.ISSUANCE_CAP, fields):
+            # The full reason has two long amounts, and would be cut off.
             excess = short_amount(fields.amount - fields.other, USD, subjects.units)
             reason = f"{excess} over the cap"
     lines = [f"{request}: {reason}", f"{subject}: {reason}"]
@@ -150,4 +165,5 @@ def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
         return Line("refused", [*lines, f"{sender}, {brief}", brief])
     if detail := explained(receipt.detail, body, subjects):
         lines.append(f"{subject}: {detail} ({receipt.code})")
+    # The last wording is the one that gets cut if none fits.
     return Line("refused", [*lines, lines[1]])

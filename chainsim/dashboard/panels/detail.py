@@ -1,4 +1,7 @@
-"""The detail overlay: one validator's log, certificates, timers, mempool and host."""
+"""The dashboard's page of details on one validator: its host, timers, mempool, log and blocks.
+
+Unlike the other panels, it reads the simulated node directly. The *host* is the node's machine.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +36,7 @@ def detail(world: World, info: RunInfo, id_: str, width: int, height: int) -> li
         return rows
     rows += _timers(world, host)
     rows += _mempool(node, width)
+    # Three rows are kept for the blocks.
     rows += _replica(node, height - len(rows) - 3)
     rows += _chain(node, info, height - len(rows))
     return rows
@@ -42,6 +46,7 @@ def _machine(world: World, host: SimHost) -> Iterator[Row]:
     disk = host.disk
     busy_us = max(0, host.busy_until_us - world.now_us)
     cpu = "frozen" if host.paused else f"busy for {seconds(busy_us)}" if busy_us else "idle"
+    # The host is a real process, whose CPU load is unknown.
     if host.REMOTE and not host.paused:
         cpu = "runs"
     yield row(
@@ -53,6 +58,7 @@ def _machine(world: World, host: SimHost) -> Iterator[Row]:
 
 def _timers(world: World, host: SimHost) -> Iterator[Row]:
     armed = {event_id: key for key, event_id in host.timers.ids.items()}
+    # An entry of the scheduler's heap is (time, priority, event id, action, payload).
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
     words = [
         f"{':'.join(map(shown_node, key))} in {seconds(max(0, at - world.now_us))}"
@@ -76,6 +82,7 @@ def _mempool(node: Validator, width: int) -> Iterator[Row]:
 
 
 def _replica(node: Validator, max_rows: int) -> Iterator[Row]:
+    """Yields the rows in which the protocol's replica describes its own state."""
     for label, words in node.full.inside(max_rows):
         yield row(span(f" {label:<9} " if words else label, "head"), words) if label else row(words)
 

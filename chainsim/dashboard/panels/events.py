@@ -1,4 +1,8 @@
-"""Panels for the event log and the status of the checked properties."""
+"""The dashboard's panels for the event log, and for the status of the checks.
+
+A check tests one *property* of the run, such as agreement. It passes, is violated, or is *not
+judged* because nothing relevant has happened yet.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +22,8 @@ from chainsim.trace.records import Record
 
 def log(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the events that match the filter, or else the important ones, newest last."""
-    room = width - len(f" {scene.stamps([scene.now_us])[0]} ")
-    shown = list(islice(_matching(scene, room), scene.log_back + height))[::-1][:height]
+    text_width = width - len(f" {scene.stamps([scene.now_us])[0]} ")
+    shown = list(islice(_matching(scene, text_width), scene.log_back + height))[::-1][:height]
     times = scene.stamps([at_us for at_us, _ in shown])
     rows = [row(span(f" {at} ", "dim"), *text) for (_, text), at in zip(shown, times, strict=True)]
     nothing = f" nothing matches {scene.filter!r}" if scene.filter else " nothing yet"
@@ -35,15 +39,18 @@ def _matching(scene: Scene, width: int) -> Iterator[tuple[int, Row]]:
     }
     for record in reversed(scene.model.events() if scene.filter else scene.model.news):
         time = stamp(scene.info.clock, record.at_us)
-        # A whole number is a height or an amount, and would match too many times.
-        wanted = [it for word, it in patterns.items() if word.isdecimal() or word not in time]
+        # A word of the filter may also match the event's time, unless it is a whole number: that
+        # means a height or an amount, and would be found in too many times.
+        wanted = [
+            pattern for word, pattern in patterns.items() if word.isdecimal() or word not in time
+        ]
         for text, searched in _texts(scene, record, width):
             if all(pattern.search(searched) for pattern in wanted):
                 yield record.at_us, text
 
 
 def _texts(scene: Scene, record: Record, width: int) -> Iterator[tuple[Row, str]]:
-    """Each row of a record, with its words in every wording that a panel may show."""
+    """Yields each row of a record, together with the text in which the filter searches."""
     if isinstance(record, Business):
         for line in lines_of(scene, record):
             mark, style = ("$", "") if line.outcome == "settled" else ("✗", "bad")
@@ -62,30 +69,32 @@ def properties(scene: Scene, width: int, height: int) -> list[Row]:
     broken = [p for p in scene.properties if p.breaches]
     fine = [p for p in scene.properties if not p.breaches]
     rows: list[Row] = []
-    for each in broken:
-        rows += _broken(each, width)
+    for check in broken:
+        rows += _broken(check, width)
     if scene.info.has_market:
-        passing = sum(not each.unjudged for each in fine)
+        passing = sum(not check.unjudged for check in fine)
         others = f"  ○ {len(fine) - passing} not judged" * (passing < len(fine))
         rows.append(row(span(f" ✓ {passing} checks pass", "ok"), span(others, "dim")))
     elif height - len(rows) >= len(fine):
-        rows += [_fine(each, width) for each in fine]
+        rows += [_fine(check, width) for check in fine]
     elif fine:
-        names = " ".join(f"{'○' if each.unjudged else '✓'} {each.name}" for each in fine)
+        names = " ".join(f"{'○' if check.unjudged else '✓'} {check.name}" for check in fine)
         rows += [row(span(f" {line}", "ok")) for line in wrapped(names, width - 2, height)]
     return rows[:height]
 
 
-def _fine(each: Property, width: int) -> Row:
-    if each.unjudged:
-        state = "not judged" if each.applicable else "not applicable"
-        return row(span(cells(f" ○ {each.name:<24}  {state}: {each.unjudged}", width), "dim"))
-    verdict = f"  {each.verdict}" if each.verdict else ""
-    return row(span(f" ✓ {each.name:<24}", "ok"), span(cells(verdict, max(0, width - 28)), "dim"))
+def _fine(check: Property, width: int) -> Row:
+    """The row of a check that is not violated."""
+    if check.unjudged:
+        state = "not judged" if check.applicable else "not applicable"
+        return row(span(cells(f" ○ {check.name:<24}  {state}: {check.unjudged}", width), "dim"))
+    verdict = f"  {check.verdict}" if check.verdict else ""
+    return row(span(f" ✓ {check.name:<24}", "ok"), span(cells(verdict, max(0, width - 28)), "dim"))
 
 
-def _broken(each: Property, width: int) -> list[Row]:
-    many = f" ({each.breaches} times)" if each.breaches > 1 else ""
-    first = row(span(cells(f" ✗ {each.name} IS VIOLATED{many}", width), "alarm"))
-    lines = wrapped(each.first, width - 6, 3)
+def _broken(check: Property, width: int) -> list[Row]:
+    """The rows of a violated check: its name, and a description of the first violation."""
+    many = f" ({check.breaches} times)" if check.breaches > 1 else ""
+    first = row(span(cells(f" ✗ {check.name} IS VIOLATED{many}", width), "alarm"))
+    lines = wrapped(check.first, width - 6, 3)
     return [first, *(row(span(f"     {line}", "bad")) for line in lines)]

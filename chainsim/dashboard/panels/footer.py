@@ -1,4 +1,8 @@
-"""The footer row, and the help and menu overlays."""
+"""The dashboard's footer, and the pages of help and of the fault menu.
+
+The footer has the results of the commands that the user typed, a message or the prompt, and a row
+of *hints*: keys with what they do.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +53,11 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
+"""(key, what it does), in the order in which they get room in the footer."""
 MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]", "v")
+"""The keys and hints that the market view doesn't have."""
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
+"""The keys that a replay doesn't have, because they would change the run."""
 REAL_LACKS = ("space", "+-", "n/p", *".,>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
@@ -80,7 +87,10 @@ def _usable_hints(scene: Scene) -> Iterator[tuple[str, str]]:
 
 
 def footer(scene: Scene, width: int, *, closes_frame: bool = False) -> list[Row]:
-    """Draws the receipts of typed verbs, and then the prompt, or any message and the keys."""
+    """Draws the results of typed commands, and then the prompt, or else any message and the keys.
+
+    With ``closes_frame``, the row of keys is also the lower border of the panels above.
+    """
     rows = []
     for text, style in scene.receipts:
         rows += _note_rows(text, style, width)
@@ -150,11 +160,11 @@ def help_rows(
         if _applies(key, protocol):
             named.setdefault(what, []).append(key)
     first, *rest = (
-        item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()
+        item_rows(f"{' '.join(same_keys):>11} ", what, width) for what, same_keys in named.items()
     )
     parts += [[heading("All keys", width), *first], *rest]
     # The commands stay together on the last page, which the command `help` opens.
-    commands = [one for line in COMMAND_LIST for one in item_rows("  : ", line, width)]
+    commands = [help_row for line in COMMAND_LIST for help_row in item_rows("  : ", line, width)]
     parts.append([heading("Commands", width), *commands])
     return paged("Keys (? or Escape goes back)", parts, width, height, page)
 
@@ -213,16 +223,17 @@ def paged(title: str, parts: list[list[Row]], width: int, height: int, page: int
     """
     head = heading(title, width)
     if 1 + sum(map(len, parts)) <= height:
-        return [head, *(one for part in parts for one in part)]
+        return [head, *(line for part in parts for line in part)]
+    # Each page has the title above it, and its number below.
     space = max(1, height - 2)
     pages: list[list[Row]] = [[]]
     for part in parts:
         if len(pages[-1]) + len(part) > space and pages[-1]:
             pages.append([])
-        for one in part:
+        for line in part:
             if len(pages[-1]) == space:
                 pages.append([])
-            pages[-1].append(one)
+            pages[-1].append(line)
     page %= len(pages)
     rows = [head, *pages[page]]
     rows += [()] * (height - 1 - len(rows))

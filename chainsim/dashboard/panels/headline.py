@@ -1,4 +1,9 @@
-"""The top of the screen: the top line, and the notes of the market and consensus views."""
+"""The dashboard's top line, and the notes of its market and consensus views.
+
+A *note* is a labelled sentence or list of figures, such as ``NOW  v0 leads view 0``. The notes
+stand below the *tiles*, the four boxes with the main figures. ``scene.mode`` is the state of the
+playback, one of the keys of ``MARKS``.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +34,13 @@ LABEL: Final = 8
 MARKET_NOTE_ROWS: Final = 5
 """With more rows for notes than this, the market view shows the availability too."""
 MAIN_RATES: Final = ("main_offered_rate", "main_final_rate")
-"""The figures that repeat rates of the row LOAD for the largest workload."""
+"""The figures that give the offered and the final rate of the largest workload alone."""
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "bad")}
 """(symbol, style) of each tone of a verdict."""
 TAB: Final = 40
 """Rows of figures begin at multiples of this column, and so stay in place as values change."""
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
+"""The symbol of each playback mode. "ahead" seeks forwards, and "again" executes for a rewind."""
 
 
 def header(scene: Scene, width: int) -> Row:
@@ -55,6 +61,8 @@ def header(scene: Scene, width: int) -> Row:
     place += row(span(info.say("  view "), "dim"), str(scene.view))
     name = spread(name, (), min(length_of(name), max(12, width - length_of(place + right))))
 
+    # The optional parts get the remaining space in this order. Each is shown whole or dropped,
+    # except that the date may shrink to its weekday.
     protocol, day = scene.scenario.consensus.protocol, scene.ledger.day
     why = " (extended by --live)" if scene.is_lengthened else ""
     optional = {
@@ -119,9 +127,9 @@ def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
     rows = []
     for label, tone, text, _ in statements:
         mark, style = TONES[tone]
-        ink = "warn" if tone == "warning" else ""
+        text_style = "warn" if tone == "warning" else ""
         rows += _paragraph(
-            label or "RESULT", style, f"{mark} {text}" if label else text, width, ink
+            label or "RESULT", style, f"{mark} {text}" if label else text, width, text_style
         )
     return rows
 
@@ -131,12 +139,13 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
     lead = f"at {scene.info.clock.time(read_us)}: " if scene.has_old_figures else ""
     groups = {}
-    for name, own in scene.figures.items():
+    for name, figures in scene.figures.items():
         if name != SERVICE:
-            label = "WORKLOAD" if own and own[0].name in MAIN_RATES else name.upper()
+            label = "WORKLOAD" if figures and figures[0].name in MAIN_RATES else name.upper()
             groups[label] = lead + _listed(
-                scene, own, space - len(lead) - max(0, len(label) - LABEL)
+                scene, figures, space - len(lead) - max(0, len(label) - LABEL)
             )
+    # Fill rows from left to right, and pad each group up to the next multiple of `TAB`.
     rows: list[Row] = []
     used = width
     for label, text in groups.items():
@@ -165,11 +174,13 @@ def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
 
 
 def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
+    """One row of a note: the label, and the text beside it."""
     return row(span(f" {label:<{LABEL}}", style), " ", *spans)
 
 
 def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> list[Row]:
-    """Wraps sentences beside their label; there are no rows without a text."""
+    """Wraps a note's text beside its label; an empty text gives no rows. ``style`` is that of the
+    label, and ``ink`` that of the text."""
     rows = []
     for line in wrapped(text, width - LABEL - 2, len(text)):
         rows.append(_answer(label, style if label else "", span(line, ink)))
@@ -225,6 +236,7 @@ def _service(scene: Scene, width: int) -> Row:
         return _answer("SERVICE", "calm", "starting")
     now, figures = service.periods[-1], scene.figures[SERVICE]
     space = width - LABEL - 2
+    # Lead with the present state unless it is normal, in short form if space is tight.
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
     if state and len(state + _listed(scene, figures, width)) > space:
         state = f"{LABELS[now.state]}; "

@@ -1,4 +1,8 @@
-"""The history of the opening view: faults, outages and takeovers, and then the harm to money."""
+"""The dashboard's history panel: faults, outages, changes of leader, and the harm to money.
+
+Each thing that happened is an ``Entry``. The entries are dealt onto pages by importance, so that
+the first page has those that matter most, and each page is then sorted by time.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +37,7 @@ class Rank(IntEnum):
 
     FORK = auto()
     ACTIVE = auto()
+    """A fault, a vault's shortfall or a trading halt that still lasts."""
     FAULT = auto()
     OUTAGE = auto()
     CHANGE = auto()
@@ -47,10 +52,12 @@ class Entry(NamedTuple):
     """``NEVER_US`` for an entry without a time."""
     rank: Rank
     mark: Span
+    """The symbol before the text, with its style."""
     text: str
     length: str = ""
+    """The text at the right edge, which mostly says how long it lasted."""
     brief: str = ""
-    """A shorter wording for when rows are short. It counts names, and keeps what happened."""
+    """A shorter wording for when space is scarce: it counts nodes instead of naming them."""
     weight: int = 0
     """Within a rank, a heavier entry comes first, and then a later one."""
 
@@ -59,15 +66,17 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws a page of the history in the order of time. The first page has a fork, the faults
     that still last, the latest other faults, and then overloads and the longest outages."""
     entries = [*_faults(scene), *_service(scene), *_changes(scene), *_money(scene)]
-    entries.sort(key=lambda each: (each.rank, -each.weight, -each.at_us))
+    entries.sort(key=lambda entry: (entry.rank, -entry.weight, -entry.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
     used = 0
     # Later pages are worded only if the user turns to them.
     for place, entry in enumerate(entries):
-        # Names give way before they would push a fault or an outage off the first page.
-        later = sum(each.rank <= Rank.OUTAGE for each in entries[place + 1 : place + height])
+        # Use the brief wording if the full one would push a fault or an outage off the first page.
+        important_later = sum(
+            other.rank <= Rank.OUTAGE for other in entries[place + 1 : place + height]
+        )
         rows = _rows(scene, entry, entry.text, width, height - 1)
-        if entry.brief and not pages[1:] and used + len(rows) + later >= height:
+        if entry.brief and not pages[1:] and used + len(rows) + important_later >= height:
             rows = min(rows, _rows(scene, entry, entry.brief, width, height - 1), key=len)
         if used + len(rows) >= height:
             if len(pages) > scene.history_page:
@@ -80,7 +89,7 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     page = pages[scene.history_page % len(pages)]
     more = len(entries) - len(page)
     hint = row(f" {more:,} more ", span("PgUp ", "key")) if more else ()
-    page.sort(key=lambda each: (each[0].rank is Rank.PLANNED, each[0].at_us, each[0].rank))
+    page.sort(key=lambda item: (item[0].rank is Rank.PLANNED, item[0].at_us, item[0].rank))
     lines = [line for _, rows in page for line in rows]
     title = rule(row(span(" history ", "title")), hint, width)
     nothing = " no fault and no outage" + " so far" * (scene.mode != "OVER")
@@ -88,7 +97,7 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> list[Row]:
-    """Wraps a wording of an entry, with the length after its end. What is over is dim."""
+    """Wraps ``text``, a wording of the entry, and adds its length. What is over is drawn dim."""
     time = "" if entry.at_us == NEVER_US else time_words(scene, entry.at_us)
     # In a run of days, a time may have its day.
     label = "in total" if entry.rank is Rank.MONEY else time
@@ -105,6 +114,7 @@ def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> 
 
 
 def _lasting(scene: Scene) -> str:
+    """The length to show for something that has not ended."""
     return "to end" if scene.mode == "OVER" else "to now"
 
 
@@ -116,12 +126,13 @@ def _faults(scene: Scene) -> Iterator[Entry]:
             periods[line.index].extend(until_restarts(line, scene.model.history))
     diverged = {node.id for node in scene.probe.nodes if node.diverged or scene.has_halted(node)}
     for index, fault in enumerate(scene.info.faults):
-        own, mark = periods[index], IMPAIRED
+        fault_periods, mark = periods[index], IMPAIRED
         if fault.behaviour:
             mark = BYZANTINE
+        # `ABSENCES` are the faults that stop or disconnect a node, and "full" is a full disk.
         elif fault.kind in (*ABSENCES, "full"):
             mark = APART if fault.kind in ("partition", "isolate") else UNABLE
-        if not own:
+        if not fault_periods:
             if scene.mode != "OVER":
                 text = f"planned: {fault_phrase(scene, index, (), brief=False)}"
                 at_us = fault.from_us or NEVER_US  # the next one matters most
@@ -129,21 +140,27 @@ def _faults(scene: Scene) -> Iterator[Entry]:
             continue
         rank, length = Rank.FAULT, ""
         # A software bug strikes once, but lasts while its validator has a wrong state.
-        lasts = fault.kind == "diverge" and not diverged.isdisjoint(own[-1].nodes)
-        # A change that is proposed takes effect later, and the trace says so only at the run's end.
+        lasts = fault.kind == "diverge" and not diverged.isdisjoint(fault_periods[-1].nodes)
+        # `EVENTS` are faults without a length, such as a proposed change of validators. Whether
+        # one took effect is known only at the run's end.
         is_known = scene.mode == "OVER" or fault.kind not in EVENTS
-        if is_known and all(line.no_effect for line in own):
+        if is_known and all(line.no_effect for line in fault_periods):
             length = "no effect"
         elif fault.kind in EVENTS and not lasts:
             pass
-        elif lasts or any(line.until_us is None for line in own):
+        elif lasts or any(line.until_us is None for line in fault_periods):
             rank, length = Rank.ACTIVE, _lasting(scene)
-        elif (count := len({line.from_us for line in own})) > 1:
+        elif (count := len({line.from_us for line in fault_periods})) > 1:
             length = f"{count:,} times"
-        elif length_us := max(line.until_us or 0 for line in own) - own[0].from_us:
+        elif (
+            length_us := max(line.until_us or 0 for line in fault_periods)
+            - fault_periods[0].from_us
+        ):
             length = long_duration(length_us)
-        text, brief = (fault_phrase(scene, index, own, brief=each) for each in (False, True))
-        yield Entry(own[0].from_us, rank, mark, text, length, brief)
+        text, brief = (
+            fault_phrase(scene, index, fault_periods, brief=is_brief) for is_brief in (False, True)
+        )
+        yield Entry(fault_periods[0].from_us, rank, mark, text, length, brief)
 
 
 def _service(scene: Scene) -> Iterator[Entry]:
@@ -157,13 +174,13 @@ def _service(scene: Scene) -> Iterator[Entry]:
         is_over = until_us < scene.service.length_us
         length = long_duration(until_us - from_us) if is_over else _lasting(scene)
         yield Entry(from_us, Rank.OUTAGE, ("•", "warn"), "overloaded", length, weight=NEVER_US)
-    for short in scene.shortfalls:
-        name = f"{short.lowest.stock.asset} shortfall"
-        rank, length = (Rank.FAULT, "") if short.is_over else (Rank.ACTIVE, _lasting(scene))
-        if short.from_us and short.until_us:
-            length = long_duration(short.until_us - short.from_us)
-        text = f"{name}, at worst {ppm_percent(short.lowest.backed_ppm)} backed"
-        yield Entry(short.from_us or NEVER_US, rank, ("•", "warn"), text, length, name)
+    for shortfall in scene.shortfalls:
+        name = f"{shortfall.lowest.stock.asset} shortfall"
+        rank, length = (Rank.FAULT, "") if shortfall.is_over else (Rank.ACTIVE, _lasting(scene))
+        if shortfall.from_us and shortfall.until_us:
+            length = long_duration(shortfall.until_us - shortfall.from_us)
+        text = f"{name}, at worst {ppm_percent(shortfall.lowest.backed_ppm)} backed"
+        yield Entry(shortfall.from_us or NEVER_US, rank, ("•", "warn"), text, length, name)
     if fork := scene.fork:
         yield Entry(fork.at_us, Rank.FORK, ("•", "bad"), f"ledger forked at block {fork.height:,}")
 
@@ -176,7 +193,10 @@ def _changes(scene: Scene) -> Iterator[Entry]:
         for before, lead in pairwise(scene.model.history.leads):
             if before.node and lead.node and lead.node != before.node:
                 yield Entry(lead.at_us, Rank.CHANGE, LEADS, f"{name(lead.node)} took over")
-    latest = {each.series: each for each in scene.model.milestones if isinstance(each, Notice)}
+    # The latest notice on a token that is halted now is the start of that halt.
+    latest = {
+        notice.series: notice for notice in scene.model.milestones if isinstance(notice, Notice)
+    }
     halts = [latest.get(token.id) for token in safety_of(scene).halted]
     for record in scene.model.milestones:
         if isinstance(record, Accused):

@@ -1,4 +1,9 @@
-"""The validators of the opening view: a row for each, with its present state and its lane."""
+"""Draws the dashboard's list of validators: a row for each, with its present state and its lane.
+
+A *lane* is a timeline with one cell for each interval, such as ``━━■■━━xx down xx━━``. Each cell
+shows a ``Mark``, the validator's state at that time. A run of cells with the same *trouble* (being
+down, cut off, Byzantine and so on) is a *band*, which has the trouble's name in its middle.
+"""
 
 from __future__ import annotations
 
@@ -51,6 +56,7 @@ LOOKS: Final[dict[LaneState, Span]] = {
     LaneState.LEADS: LEADS,
     LaneState.CHEATS: BYZANTINE,
 }
+"""The glyph and the style of a cell in each state."""
 SIDE_HUES: Final = ("apart", "other")
 """Neighbouring sides and branches differ in colour as well as by their names."""
 
@@ -59,10 +65,10 @@ class Columns(NamedTuple):
     """The widths of the parts of a validator's row, which the charts share."""
 
     name: int
-    """With the marks before the name."""
+    """The width of the name, including the symbols before it."""
     state: int
     height: int
-    """Zero on a screen without this column."""
+    """The width of the validator's block height; zero on a screen without this column."""
     lane: int
 
     @property
@@ -76,7 +82,7 @@ class Status(NamedTuple):
     words: str
     style: str
     plural: str = ""
-    """The words after a count, if they differ."""
+    """The words for several validators, as in "3 vote", if they differ."""
 
 
 LEADING: Final = Status("leads", "lead")
@@ -86,11 +92,13 @@ MAX_STATE_CELLS: Final = 24
 
 
 def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
-    """Draws the title, ``height`` rows of validators, and the time axis, which counts the rest."""
+    """Draws the title, ``height`` rows of validators, and the time axis. The validators that get no
+    row are counted beside the axis."""
     nodes = scene.probe.nodes
     statuses = {node.id: _beside_lane(scene, node, columns.state - 1) for node in nodes}
     selected = scene.info.ids[scene.selected]
 
+    # If not all fit: first the selected one, then the leader, then the worst troubles.
     def rank(node: NodeId) -> tuple[bool, bool, int, bool]:
         trouble = scene.troubles.get(node)
         gravity = trouble.mark.state if trouble else 0
@@ -136,7 +144,7 @@ def _rest(statuses: Sequence[Status], width: int) -> Row:
         return ()
     counts = Counter(statuses).most_common()
     # A trouble must not be the part that is cut off.
-    counts.sort(key=lambda each: each[0].style == "dim")
+    counts.sort(key=lambda entry: entry[0].style == "dim")
     words = [(n, (status.plural if n > 1 else "") or status.words) for status, n in counts]
     head, parts = f"{len(statuses)} more: ", [f"{n} {state}" for n, state in words]
     if len(counts) == 1:
@@ -157,6 +165,7 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
     """A validator's present state: its worst trouble, or else its role."""
     role = "candidate" if node.id in scene.model.candidates else "observer"
     marks = [stretch.mark for stretch in scene.present(node.id)]
+    # The states above OBSERVES are troubles. `names` goes from the longest to the shortest.
     if marks and marks[0].state > LaneState.OBSERVES:
         hue, names = _hue(marks[0]), names_of_mark(scene, node.id, marks[0])
         attacks = [mark.fault for mark in marks if mark.state is LaneState.CHEATS]
@@ -164,7 +173,7 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
             if marks[0].state is not LaneState.REMOVED:
                 names = f"{role}, {names[-1]}", names[-1]
         elif marks[0].state is LaneState.CHEATS and not marks[0].why:
-            # A deed is past, and belongs in the band.
+            # What it did lies in the past, so the band names that, and the status doesn't.
             has_acted = any(
                 deed_of(scene, node.id, index) for index in attacks if index is not None
             )
@@ -197,6 +206,7 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
 
 
 def _hue(mark: Mark) -> str:
+    """The colour of a mark. The sides of a split and the branches of a fork alternate."""
     if mark.state in (LaneState.SIDE, LaneState.BRANCH):
         # The largest side comes first, and leaves the warning colour to the minority.
         return SIDE_HUES[(mark.side + (mark.state is LaneState.SIDE)) % len(SIDE_HUES)]
@@ -209,6 +219,8 @@ def marks_of(scene: Scene, node: NodeId, axis: TimeAxis) -> list[Mark]:
 
 
 def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
+    """Yields the spans of a validator's lane."""
+    # A cell is a plain glyph with its style, or a `Mark` if it is part of a band.
     looks: list[Span | Mark] = []
     for column, mark in enumerate(marks_of(scene, node, axis)):
         if mark.is_trouble or mark.state >= LaneState.BRANCH:

@@ -1,4 +1,8 @@
-"""The market's lists: what is due, the latest transactions, and the parties."""
+"""The lists of the dashboard's market view: what is due, the latest transactions, and the parties.
+
+An *item* is a payment, a trade or another transaction. It is *under way* once its planned time has
+come, *held* if it has waited longer than is normal, and *overdue* if it has missed its deadline.
+"""
 
 from __future__ import annotations
 
@@ -44,8 +48,9 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
     ]
     upcoming = [("next", item) for item in ahead[: height - len(rows)]]
     largest = max(ahead, key=lambda item: item.worth, default=None)
+    # The last row skips ahead to the largest upcoming item, if that would be out of sight.
     if largest and upcoming[1:] and largest not in ahead[: len(upcoming)]:
-        upcoming[-1] = "later", largest  # It passes over the items in between.
+        upcoming[-1] = "later", largest
     for label, item in upcoming:
         when = (
             _deadline(scene, item)
@@ -72,6 +77,7 @@ def _label(scene: Scene, item: Item) -> str:
 
 
 def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
+    """The rows of an item that is held or under way. Without a ``width``, there is only one."""
     if item.is_under_way:
         since = span(f"since {short_time(scene, item.planned_us or 0)}", "dim")
         return _entry(scene, span(_label(scene, item).ljust(STATE), "dim"), item, since, width)
@@ -82,6 +88,7 @@ def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
 
 
 def _more_held(scene: Scene, items: list[Item]) -> str:
+    """Counts items that got no row, by state: ``3 more overdue (5 USD), 2 more due``."""
     groups = groupby(items, partial(_label, scene))
     return ", ".join(_more(scene, label, list(group)) for label, group in groups)
 
@@ -100,12 +107,12 @@ def _deadline(scene: Scene, item: Item) -> str:
 def activity(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the latest transactions; if the recent ones don't fit, the largest of those."""
     market = scene.market
-    column = max(
+    time_width = max(
         (len(short_time(scene, item.ended_us or 0)) for item in market.ended[:height]), default=0
     )
 
     def entry(item: Item) -> list[Row]:
-        when = span(short_time(scene, item.ended_us or 0).rjust(column), "dim")
+        when = span(short_time(scene, item.ended_us or 0).rjust(time_width), "dim")
         return _entry(scene, when, item, wording.result(market, item), width)
 
     recent = [item for item in market.ended if (item.ended_us or 0) >= market.recent_us]
@@ -117,7 +124,9 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
     recent.sort(key=lambda item: -item.worth)
     since = f"since {short_time(scene, market.recent_us)}"
     rows = list(map(entry, recent[:height]))
-    return _with_rest(rows, recent, height, lambda it: f"{_more(scene, since, it)}; largest first")
+    return _with_rest(
+        rows, recent, height, lambda rest: f"{_more(scene, since, rest)}; largest first"
+    )
 
 
 def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) -> list[Row]:
@@ -135,6 +144,7 @@ def _with_rest(
     """As many of the first items' entries as fit, and a row that counts the other items."""
     rows: list[Row] = []
     for number, entry in enumerate(entries):
+        # Unless this is the last item, one row must remain for the count of the others.
         if len(rows) + len(entry) + (number + 1 < len(items)) > height:
             return [*rows, row(span(f" and {count(items[number:])}", "dim"))]
         rows += entry
@@ -160,6 +170,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
     rows = []
     for client in clients:
         party, is_selected = market.parties[client], client == scene.party
+        # The name gets what two amounts and their labels leave, from 10 to 30 cells.
         name = cells(market.name(party.id), min(30, max(10, width - 2 * AMOUNT - 26)))
         to_pay = amounts.in_assets(market.money, {currency: party.to_pay})
         credit = ""
@@ -186,11 +197,12 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
 
 def _holdings(scene: Scene) -> list[Row]:
     """A row with the tokens of the selected party, if it has any."""
-    own = scene.register.holdings.get(scene.market.parties[scene.party].id)
-    if not own:
+    balances = scene.register.holdings.get(scene.market.parties[scene.party].id)
+    if not balances:
         return []
     units = scene.model.subjects.units
     held = [
-        f"{short_amount(own[id_], id_, units)} {id_}" for id_ in sorted(own.keys() & units.series)
+        f"{short_amount(balances[id_], id_, units)} {id_}"
+        for id_ in sorted(balances.keys() & units.series)
     ]
     return [row(span(f"   holds {', '.join(held)}", "dim"))] if held else []

@@ -1,4 +1,8 @@
-"""The money panel: settlements, supply, trades, programme cap, coupons and licences."""
+"""The dashboard's money panel: settlements, each asset's supply, trades, coupons and licences.
+
+It also shows whether the balances add up to the issued supply, and how much of the *cap* on issuing
+tokens is used. A *series* is one bond or commodity token.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +25,10 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws settlements, supply, trades, the cap, series, licences and largest accounts."""
     books, ledger = scene.model.money, scene.ledger
     rows = _harmed(scene, max(1, height // 8)) if scene.info.has_assets else []
-    names = min(16, max(map(len, books.issued), default=0))
+    name_width = min(16, max(map(len, books.issued), default=0))
     for asset, issued in books.issued.items():
         balance = books.total.get(asset, 0)
-        name, held = f" {cells(asset, names)}", f" {ledger.brief(balance, asset)}"
+        name, held = f" {cells(asset, name_width)}", f" {ledger.brief(balance, asset)}"
         if balance == issued:
             fits = len(f"{name} ✓{held}, as issued") <= width
             rows.append(row(name, span(" ✓", "ok"), held + ", as issued" * fits))
@@ -37,7 +41,7 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
     if ledger.series and scene.register.programme.cap:
         rows.append(row(f" cap {cap_gauge(scene)}"))
     rows += warnings(scene, width) if ledger.series else []
-    rows += [_series(each, ledger) for each in ledger.series]
+    rows += [_series(series, ledger) for series in ledger.series]
     rows += licences(scene, width)
     space = height - len(rows)
     if space > 1:
@@ -49,7 +53,7 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
 def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
     """The largest balances with their changes, which rounding would otherwise hide."""
     books, ledger = scene.model.money, scene.ledger
-    series = {each.id for each in ledger.series}
+    series = {status.id for status in ledger.series}
     ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
     for (account, asset), balance in ranked[:count]:
         change = books.change(account, asset)
@@ -70,8 +74,9 @@ def _totals(market: Market) -> Iterator[Row]:
 
 
 def _harmed(scene: Scene, limit: int) -> list[Row]:
-    """Two rows each for up to ``limit`` subjects that are overdue, have failed or were late."""
+    """Two rows each for up to ``limit`` obligations that are overdue, have failed or were late."""
     market, owed = scene.market, scene.reading.money.details
+    # The outcomes to report. `BREACHES` is `FAILURES` and lateness.
     harms = set(BREACHES if market.is_late else FAILURES)
     rows = []
     if scene.mode != "OVER":
@@ -100,12 +105,17 @@ def _counts(books: Money) -> Iterator[Row]:
         yield row(span(f" {plural(books.refused, 'transaction')} refused", "dim"))
 
 
-def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:
-    if each.unit in COMMODITY_UNITS:
-        return row(f" {cells(each.id, 16)} ", span(f"in {each.unit}", "dim"))
-    if each.pays is None:
-        return row(f" {cells(each.id, 16)} ", span(f"no coupon; matures {each.maturity}", "dim"))
-    due = "coupon" if ledger.day is None or each.pays > ledger.day else "DUE:"
-    due = "LATE:" if ledger.day is not None and each.pays < ledger.day else due
-    style = "dim" if due == "coupon" else "warn" if due == "DUE:" else "bad"
-    return row(f" {cells(each.id, 16)} ", span(f"{due} {each.coupon} on {each.pays}", style))
+def _series(series: SeriesStatus, ledger: LedgerStatus) -> Row:
+    """A series' row: a commodity's unit, or a bond's next coupon and whether that is due."""
+    name = f" {cells(series.id, 16)} "
+    if series.unit in COMMODITY_UNITS:
+        return row(name, span(f"in {series.unit}", "dim"))
+    if series.pays is None:
+        return row(name, span(f"no coupon; matures {series.maturity}", "dim"))
+    if ledger.day is None or series.pays > ledger.day:
+        due, style = "coupon", "dim"
+    elif series.pays == ledger.day:
+        due, style = "DUE:", "warn"
+    else:
+        due, style = "LATE:", "bad"
+    return row(name, span(f"{due} {series.coupon} on {series.pays}", style))

@@ -28,6 +28,7 @@ def network(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the link matrix (rows send to columns), then partitions, then message losses."""
     rows: list[Row] = []
     n = len(scene.info.nodes)
+    # A matrix column takes `step` cells. The matrix is left out unless it fits whole.
     step = 3 if width >= 24 + 3 * n else 2
     if n <= MAX_MATRIX_NODES and 15 + step * n <= width and n + 1 <= height:
         rows += _matrix(scene, step)

@@ -3,8 +3,9 @@
 With 256 colours or more, the dashboard paints its own background, so that its tints look the same
 everywhere. With 16, it uses the terminal's colours, which suit the terminal's background.
 
-Each hue has these styles: ``ok`` is plain, ``ok.bold`` bold, ``ok.pill`` a solid label, ``ok.soft``
-faint, ``ok.rule`` a tile's border, and ``ok.word`` and ``ok.fill`` the name and the rest of a band.
+A *hue* is a colour with a meaning, such as ``ok`` or ``fail``. Each has these styles: ``ok`` is
+plain, ``ok.bold`` bold, ``ok.pill`` a solid label, ``ok.soft`` faint, and ``ok.rule`` a box's
+border. ``ok.word`` and ``ok.fill`` are the label and the rest of a tinted strip in a timeline.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ HUES: Final = {
     "apart": "yellow",
     "other": "blue",
 }
-"""The terminal's colour for each hue. Two sides or branches have ``apart`` and ``other``."""
+"""The terminal's colour for each hue. ``cheat`` marks Byzantine validators. ``apart`` and ``other``
+tell two sides of a partition, or two branches of a fork, from each other."""
 GRADIENTS: Final = {"flow": ("ok",) * 3, "heat": ("ok", "warn", "apart"), "meter": ("lead",) * 3}
 """The low, middle and high hue of a chart or a meter. Its styles are ``flow.0`` to ``flow.8``."""
 SHADES: Final = 8
@@ -77,7 +79,8 @@ def terminal_styles() -> dict[str, str]:
 
 
 def painted_styles(scheme: Scheme) -> dict[str, str]:
-    """The styles in a scheme's colours. The unnamed style has the background of all others."""
+    """The styles in a scheme's colours. The style named "" supplies the background of all
+    others."""
     hues = dict(zip(HUES, scheme.hues, strict=True))
 
     def faded(colour: str, percent: int) -> str:
@@ -103,6 +106,7 @@ def painted_styles(scheme: Scheme) -> dict[str, str]:
         styles[f"{hue}.fill"] = f"#{tint} on #{tint}"
     for name, (low, middle, high) in GRADIENTS.items():
         for shade in range(SHADES + 1):
+            # 0 to 100 blends from the low hue to the middle one, and 100 to 200 on to the high one.
             percent = 200 * shade // SHADES
             colour = _mixed(faded(hues[low], 55), faded(hues[middle], 85), min(100, percent))
             colour = _mixed(colour, hues[high], max(0, percent - 100))

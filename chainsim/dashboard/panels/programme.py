@@ -1,4 +1,9 @@
-"""The panels of the programme: its cap, tokens and exchanges, and the parties' holdings."""
+"""The dashboard's tables of the tokens that have been issued, and of the parties' holdings.
+
+The *programme* is the whole of those tokens. Each is a *series* (one bond or commodity), and many
+series are summed up by *class*. The *cap* limits the value that may be issued. A commodity token is
+*backed* by the stock that a vault reports. Exchanges need a licence to take part.
+"""
 
 from __future__ import annotations
 
@@ -28,12 +33,12 @@ MIN_LABEL_CELLS: Final = 10
 
 
 def cap_gauge(scene: Scene) -> str:
-    """The use of the cap on issuance."""
+    """A bar with the used part of the cap on issuance, and both amounts."""
     cap, used = scene.register.programme.cap, scene.register.programme.cap_used
     if not (cap and used):
         return "no cap on issuance"
     units = scene.model.subjects.units
-    part, whole = (short_amount(each.minor, each.asset, units) for each in (used, cap))
+    part, whole = (short_amount(amount.minor, amount.asset, units) for amount in (used, cap))
     return f"{bar(used.minor, cap.minor, 10)} {part} of {whole}"
 
 
@@ -105,7 +110,8 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
         *limits(scene, width),
         *licences(scene, width),
     ]
-    if 1 < height < 2 + len(alerts) + len(lines):  # the tokens matter more than the exchanges
+    # The title and the headings take two rows. Say that rows are hidden only if tokens are.
+    if 1 < height < 2 + len(alerts) + len(lines):
         hidden = len(rows) - height + 1
         rows[height - 1] = row(span(f" {hidden} more rows need a taller window", "dim"))
     return rows[:height]
@@ -116,6 +122,7 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     register, cap = scene.register, scene.register.programme.cap
     units = scene.model.subjects.units
     label = f"{name}, {len(tokens)} series"
+    # The row stands for a single series, and not for a class.
     if name == tokens[0].id:
         series = register.series[name]
         label = f"{name:<5} " + ", ".join(filter(None, (class_of(series), series.underlying)))
@@ -123,20 +130,21 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     if register.can_add(tokens):
         total = sum(token.outstanding.minor for token in tokens)
         outstanding, foreign = short_amount(total, tokens[0].id, units), abroad(tokens)
-    on_abroad = [limit for limit in tokens[0].limits if limit.name == "max_abroad"]
-    if on_abroad and len(tokens) == 1:
-        foreign = usage(on_abroad[0])
+    foreign_limits = [limit for limit in tokens[0].limits if limit.name == "max_abroad"]
+    if foreign_limits and len(tokens) == 1:
+        foreign = usage(foreign_limits[0])
     cap_cents = sum(token.cap_used.minor for token in tokens if token.cap_used)
-    paid = Counter[str]()
+    turnover = Counter[str]()
     for token in tokens:
-        paid.update({cash.asset: cash.minor for cash in token.turnover})
+        turnover.update({cash.asset: cash.minor for cash in token.turnover})
     return [
         label,
         outstanding,
         share(percent(cap_cents, cap.minor if cap else None)),
         f"{sum(1 for party in register.parties if register.held(party, tokens)):,}",
         foreign,
-        ", ".join(short_amount(paid[asset], asset, units) for asset in sorted(paid)) or "none",
+        ", ".join(short_amount(turnover[asset], asset, units) for asset in sorted(turnover))
+        or "none",
     ]
 
 
@@ -168,6 +176,7 @@ def holdings(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _holding(scene: Scene, party: str, tokens: list[Token]) -> str:
+    """A party's cell for some tokens: their sum, or their number if the units differ."""
     held = scene.register.held(party, tokens)
     if not held:
         return "·"

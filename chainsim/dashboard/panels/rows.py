@@ -44,7 +44,7 @@ def span(text: str, style: str = "") -> Span:
 
 def row(*spans: Span | str) -> Row:
     """A row of spans; bare strings have no style."""
-    return tuple((each, "") if isinstance(each, str) else each for each in spans)
+    return tuple((part, "") if isinstance(part, str) else part for part in spans)
 
 
 def cells(text: str, width: int) -> str:
@@ -65,9 +65,9 @@ def fitting(wordings: Iterable[str], width: int) -> str:
     return cells(text, width)
 
 
-def length_of(one: Row) -> int:
+def length_of(line: Row) -> int:
     """The number of terminal cells that a row takes."""
-    return cell_len("".join([text for text, _ in one]))
+    return cell_len("".join([text for text, _ in line]))
 
 
 def spread(left: Row, right: Row, width: int, filler: Span = (" ", "")) -> Row:
@@ -90,7 +90,8 @@ def spread(left: Row, right: Row, width: int, filler: Span = (" ", "")) -> Row:
 
 
 def rule(left: Row, right: Row, width: int, style: str = "rule") -> Row:
-    """A horizontal rule of ``width`` cells between two labels. The right one needs room."""
+    """A horizontal rule of ``width`` cells between two labels; the right one is dropped if both
+    don't fit."""
     fits = length_of(left) + length_of(right) <= width
     return spread(left, right if fits else (), width, ("─", style))
 
@@ -102,7 +103,8 @@ def heading(text: str, width: int) -> Row:
 
 def wrapped(text: str, width: int, max_lines: int) -> list[str]:
     """Wraps ``text`` into at most ``max_lines`` lines, truncating the last with … if necessary."""
-    if cell_len(text) == len(text):  # textwrap counts characters, but keeps runs of spaces
+    # textwrap keeps runs of spaces, but is only right if each character takes one cell.
+    if cell_len(text) == len(text):
         lines = textwrap.wrap(text, max(1, width), break_on_hyphens=False)
     else:
         lines = wrapped_cells(text, width)
@@ -113,7 +115,7 @@ def wrapped(text: str, width: int, max_lines: int) -> list[str]:
 
 def _in_ascii(text: str) -> str:
     """The text in ASCII, with a ``?`` for each cell of a foreign letter, to keep its width."""
-    return re.sub(r"[^ -~]+", lambda found: "?" * cell_len(found[0]), text.translate(PLAIN))
+    return re.sub(r"[^ -~]+", lambda match: "?" * cell_len(match[0]), text.translate(PLAIN))
 
 
 class Painter:

@@ -1,4 +1,9 @@
-"""The four tiles and the cause, which stand at the top of every view."""
+"""The four *tiles* at the top of the dashboard, and the line below them that gives the cause.
+
+A tile is a small box for the network, the quorum, the money or the speed. It has one word, such as
+``DEGRADED`` or ``1 SPARE``, and a figure. ``vitals`` computes the facts, and this module words and
+draws them. A *hue* is the name of a colour, such as ``warn``.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +55,7 @@ class Tile(NamedTuple):
     """A further fact for large screens."""
     figure_style: str = ""
     pips: Row = ()
+    """One symbol for each validator, to stand beside the word."""
 
     @property
     def badge(self) -> Row:
@@ -63,8 +69,8 @@ def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]
     """Draws the tiles side by side. Given only one width, each tile is a line of that width."""
     contents = _network(scene), _quorum(scene), _money(scene), _speed(scene)
     if len(widths) == 1:
-        return [_line(*each, widths[0]) for each in zip(TITLES, contents, strict=True)]
-    boxes = [_box(*each, has_asides) for each in zip(TITLES, contents, widths, strict=True)]
+        return [_line(*titled, widths[0]) for titled in zip(TITLES, contents, strict=True)]
+    boxes = [_box(*sized, has_asides) for sized in zip(TITLES, contents, widths, strict=True)]
     return [sum(parts, ()) for parts in zip(*boxes, strict=True)]
 
 
@@ -79,6 +85,7 @@ def cause(scene: Scene, width: int) -> Row:
 
 def _box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:
     border, inner = f"{tile.hue}.rule" if tile.hue else "rule", width - 3
+    # The pips are shown only if they fit beside the longest word.
     has_pips = has_aside and 2 * len(tile.pips) <= inner - len(" NO LEADER  ")
     pips = [part for pip in tile.pips for part in (pip, span(" "))] if has_pips else []
     lines = [
@@ -117,11 +124,13 @@ def _network(scene: Scene) -> Tile:
 
 
 def _quorum(scene: Scene) -> Tile:
+    # `margin.more` is the number of further failures that halt the network.
     quorum, margin = vitals.quorum_of(scene), scene.margin
     kinds = [" vote"]
     if quorum.has_unreliable:  # A validator that is only down is honest too, but is not counted.
         kinds = [" honest voting"] * any(node.byzantine for node in scene.voting) + [" usable"]
     figures = [f"{quorum.voting}{kind}, need {quorum.needed}" for kind in (*kinds, "")]
+    # The normal case comes first. Each later condition overrides what was set before it.
     word, hue = (f"{quorum.spare} SPARE", "ok") if quorum.spare > 0 else ("NO SPARE", "warn")
     aside = f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
     if margin.more == 1:
@@ -137,6 +146,7 @@ def _quorum(scene: Scene) -> Tile:
     if quorum.lacks_leader:
         word, hue = "NO LEADER", "fail"
         aside = f"only {names_of(scene, scene.committee.leaders)} may lead"
+    # Enough validators run on one side, so only their links can be lacking.
     elif margin.sides and len(margin.sides[0]) >= margin.quorum:
         figures, aside = ["too few links"], f"{len(margin.sides[0])} run, need {margin.quorum}"
     return Tile(word, hue, figures, aside, pips=tuple(_pips(scene)))
@@ -184,10 +194,13 @@ def _harm(scene: Scene) -> tuple[list[str], str]:
         if sums:
             count = sum(part.count for part in sums.values())
             figures = [f"{plural(count, 'deal')} {label}"]
+            # Amounts are preferred to the count, unless the value of some settlement is unknown.
             if not any(part.unknown for part in sums.values()):
                 units = scene.model.subjects.units
-                for worded in (whole_amount, short_amount):
-                    amounts = (worded(part.value, asset, units) for asset, part in sums.items())
+                for format_amount in (whole_amount, short_amount):
+                    amounts = (
+                        format_amount(part.value, asset, units) for asset, part in sums.items()
+                    )
                     figures.insert(0, f"{' + '.join(amounts)} {label}")
             return figures, style
     return ["nothing overdue"], ""

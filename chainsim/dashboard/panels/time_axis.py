@@ -1,4 +1,8 @@
-"""The time axis that the lanes and the charts share: its scale, its folds and its labels."""
+"""The time axis that the dashboard's *lanes* (validators' timelines) and charts share.
+
+It chooses how much time a column of the screen covers, *folds* each long idle time into a single
+column, and draws the labels.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,8 @@ STEPS_US: Final = [
     for power in range(2, 13)
     for tenths in (10, 12, 15, 20, 25, 30, 40, 50, 60, 80)
 ]
-"""The times that a column may take. They are close together, so that a run fills its lanes."""
+"""The times that a column may cover: 1 ms, 1.2 ms, 1.5 ms and so on. They are close together, so
+that a run fills most of the width."""
 TICKS_US: Final = (
     *(count * 1_000 for count in (10, 20, 50, 100, 200, 500)),
     *(count * unit_us for unit_us in (SECOND_US, MINUTE_US) for count in (1, 2, 5, 10, 15, 30)),
@@ -48,7 +53,7 @@ def time_axis(scene: Scene, columns: int) -> TimeAxis:
     """The finest axis of at most ``columns`` that covers the scene's ``shown_us``."""
     idle = scene.lanes.idle(scene.now_us)
     from_us = max(0, scene.now_us - scene.shown_us)
-    # A young run grows into the axis, instead of changing its scale all the time.
+    # While the run is shorter than the time to show, it grows into an axis of constant scale.
     young_us = scene.shown_us if scene.shown_us > scene.now_us else 0
     busy_us = scene.now_us - from_us - sum(until_us - since_us for since_us, until_us in idle)
     for step_us in STEPS_US:
@@ -62,6 +67,7 @@ def time_axis(scene: Scene, columns: int) -> TimeAxis:
 def _edges_us(now_us: int, step_us: int, count: int, idle: list[tuple[int, int]]) -> list[int]:
     """The edges of the last ``count`` columns. They are multiples of the step, so that a cell keeps
     its content while the lanes scroll."""
+    # Maps the end of each fold to its start. The columns are then built from the present backwards.
     folds_us = {}
     for from_us, until_us in idle:
         folds_us[until_us - until_us % step_us] = from_us - from_us % step_us + step_us
@@ -76,23 +82,24 @@ def ticks(scene: Scene, axis: TimeAxis, width: int) -> Row:
     """The axis as a rule of ``width`` cells, of which the last lies beyond the present. It has
     labels at round times, and the first label of a day names that day."""
     clock = scene.info.clock
-    least_us = max(TICK_COLUMNS, width // MAX_TICKS) * axis.step_us
-    tick_us = next(tick_us for tick_us in TICKS_US if tick_us >= least_us)
+    min_distance_us = max(TICK_COLUMNS, width // MAX_TICKS) * axis.step_us
+    tick_us = next(tick_us for tick_us in TICKS_US if tick_us >= min_distance_us)
     has_days = clock.is_real and clock.date(axis.edges_us[0]) != scene.today
     line: Row = ()
     used, day = 0, None
     for column, (from_us, until_us) in enumerate(pairwise(axis.edges_us)):
         at_us = (until_us - 1) // tick_us * tick_us  # the column's last round time
-        place = width - 1 - axis.columns + column
-        if at_us < from_us or place < used or axis.is_folded(column):
+        x = width - 1 - axis.columns + column
+        if at_us < from_us or x < used or axis.is_folded(column):
             continue
         label = clock.time(at_us) if tick_us >= SECOND_US else stamp(clock, at_us, 2)
+        # In the first hour of a real day, minutes and seconds are enough.
         if clock.is_real and scene.now_us < HOUR_US and tick_us >= SECOND_US:
             label = f"{at_us // MINUTE_US}:{at_us // SECOND_US % 60:02}"
         if has_days and clock.date(at_us) != day:
             day = clock.date(at_us)
             label = f"{day:%a} {label}"
-        if place + len(label) + 2 <= width:
-            line = rule(line, (), place) + row(span(f"┴{label} ", "dim"))
-            used = place + len(label) + 2
+        if x + len(label) + 2 <= width:
+            line = rule(line, (), x) + row(span(f"┴{label} ", "dim"))
+            used = x + len(label) + 2
     return rule(line, (), width)

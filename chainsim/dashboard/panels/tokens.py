@@ -1,4 +1,8 @@
-"""The tokens of the opening view or, after a fork, the balances in dispute."""
+"""The dashboard's box of tokens: how much of each bond or commodity token is outstanding.
+
+Its title shows how much of the *cap* on issuance is used. After a fork, the box instead lists the
+balances on which the branches disagree.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ METER_CELLS: Final = 10
 
 
 def tokens(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the title and the rows. The title counts the tokens or balances that have no room."""
+    """Draws the title and the rows. If some rows don't fit, the title says how many."""
     title, note, extras = span(" tokens ", "title"), row(), []
     units = scene.model.subjects.units
     if scene.fork:
@@ -49,6 +53,7 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
 
 
 def _cap(scene: Scene, width: int) -> Row:
+    """The title's note on the used part of the cap: a percentage, or a meter if there is room."""
     cap, used = scene.register.programme.cap, scene.register.programme.cap_used
     if not (cap and used):
         return row(span(" no cap ", "dim"))
@@ -93,7 +98,7 @@ def _table(scene: Scene, width: int) -> list[Row]:
 
 
 def _trouble(group: Sequence[Token]) -> str:
-    """Says whether a token of a row is short of stock or halted; else empty."""
+    """Describes a shortfall of backing stock or a trading halt among these tokens; else empty."""
     shares_ppm = [ppm for ppm in map(backed_ppm, group) if ppm is not None]
     states = [f"{ppm_percent(min(shares_ppm))} backed"] if shares_ppm else []
     if halted := sum(token.is_halted for token in group):
@@ -104,7 +109,7 @@ def _trouble(group: Sequence[Token]) -> str:
 def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
     """Yields the balances that differ between the branches, or else who holds each branch."""
     differences = fork.differences
-    hues = {each.name: SIDE_HUES[place % 2] for place, each in enumerate(fork.branches)}
+    hues = {branch.name: SIDE_HUES[place % 2] for place, branch in enumerate(fork.branches)}
     if differences and differences.balances:
         yield from _aligned(list(_balances(differences, hues, width)), width)
         return
@@ -130,6 +135,7 @@ def _balances(differences: Differences, hues: dict[str, str], width: int) -> Ite
     yield [span(""), span(""), (prefix + first, hues[first]), *heads]
     for balance in differences.balances:
         asset, (base, *rest) = balance.asset, balance.amounts
+        # A partition is a part of a balance: free, reserved, frozen or pledged.
         part = "" if balance.partition == "free" else f" {balance.partition}"
         texts = [short_number(base, asset, units)]
         for minor in rest:
@@ -145,8 +151,8 @@ def _balances(differences: Differences, hues: dict[str, str], width: int) -> Ite
 def _widths(table: Sequence[Sequence[Span]]) -> list[int]:
     """The widths of a table's columns. A row with fewer cells has no part in them."""
     count = max(map(len, table), default=0)
-    whole = [line for line in table if len(line) == count]
-    return [max(cell_len(line[column][0]) for line in whole) for column in range(count)]
+    full_rows = [line for line in table if len(line) == count]
+    return [max(cell_len(line[column][0]) for line in full_rows) for column in range(count)]
 
 
 def _aligned(table: Sequence[Sequence[Span]], width: int) -> Iterator[Row]:
@@ -155,7 +161,7 @@ def _aligned(table: Sequence[Sequence[Span]], width: int) -> Iterator[Row]:
     gap = max(1, min(4, (width - 2 - sum(widths)) // max(1, len(widths) - 1)))
     for name, *figures in table:
         right = [
-            span(text.rjust(wide + gap), style)
-            for (text, style), wide in zip(figures, widths[1:], strict=False)
+            span(text.rjust(column_width + gap), style)
+            for (text, style), column_width in zip(figures, widths[1:], strict=False)
         ]
         yield spread(row(" ", name), row(*right, " "), width)

@@ -1,4 +1,9 @@
-"""Builds the columns of the table of votes: a cell for each validator, and the totals below."""
+"""Builds the columns of the dashboard's table of votes: a cell for each validator, and totals.
+
+The table shows a *ballot*, the voting on one block in one view. A *step* is a type of message, such
+as prepare. If a Byzantine leader proposes several *versions* of the block, each gets a letter, and
+the cells say who voted for which. ``scene.callers`` are the validators that want a new view.
+"""
 
 from __future__ import annotations
 
@@ -74,6 +79,7 @@ def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
         for node in branch.validators:
             if node in block.executed and branch.name not in letters.values():
                 letters.setdefault(block.executed[node], branch.name)
+    # A to Z, then AA to ZZ, and so on.
     names = (letter * lap for lap in count(1) for letter in ascii_uppercase)
     for version in block.versions:
         if version not in letters:
@@ -87,10 +93,11 @@ def _signed(ballot: Ballot, step: str, letters: dict[Digest, str], word: str) ->
     for version, nodes in ballot.steps.get(step, {}).items():
         for node in nodes:
             signed.setdefault(node, []).append(letters[version])
-    return {node: f"{word} {_few(own)}".strip() for node, own in signed.items()}
+    return {node: f"{word} {_few(node_letters)}".strip() for node, node_letters in signed.items()}
 
 
 def _few(letters: Iterable[str]) -> str:
+    """Joins the letters of versions, and abbreviates many of them: ``A B C +4``."""
     ordered = sorted(letters)
     if len(ordered) > MAX_TOTALS + 1:  # an attacker can sign a version for each receiver
         ordered[MAX_TOTALS:] = [f"+{len(ordered) - MAX_TOTALS}"]
@@ -105,7 +112,9 @@ def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
         for version, nodes in versions.items():
             for node in nodes & held.keys():
                 held[node].add(letters[version])
-    return {node: _few(own - {"", NOTHING, EXECUTED}) for node, own in held.items()}
+    return {
+        node: _few(node_letters - {"", NOTHING, EXECUTED}) for node, node_letters in held.items()
+    }
 
 
 def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
@@ -119,6 +128,7 @@ def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
     got = _signed(ballot, ACCEPTED, letters, "got" if has_letters else "accepted")
     sent = _signed(ballot, proposal, letters, "sent")
     yield Column("proposal", blank | got | sent)
+    # Only the versions with the most votes get a row of totals.
     weights = Counter[Digest]()
     for versions in ballot.steps.values():
         weights.update({version: len(nodes) for version, nodes in versions.items()})
@@ -166,7 +176,9 @@ def executed(scene: Scene, ballot: Ballot) -> Column:
 
 def running(scene: Scene, heading: str, field: str) -> Column:
     """A column with a field of ``NodeProbe``, which only running validators have."""
-    return Column(heading, {it.id: str(getattr(it, field)) for it in scene.probe.nodes if it.up})
+    return Column(
+        heading, {node.id: str(getattr(node, field)) for node in scene.probe.nodes if node.up}
+    )
 
 
 def details(scene: Scene) -> Iterator[Column]:
@@ -174,7 +186,7 @@ def details(scene: Scene) -> Iterator[Column]:
     nodes = scene.info.nodes
     if not scene.info.protocol.opaque:  # or else the view is among the main columns
         yield running(scene, scene.info.say("view"), "view")
-    if scene.info.names:  # events, filters and breakpoints have ids
+    if scene.info.names:  # the rows then have names, but events and breakpoints use ids
         yield Column("id", {node.id: node.id for node in nodes})
     yield Column("role", {node.id: node.role for node in nodes})
     sites = zip(nodes, scene.probe.nodes, strict=True)

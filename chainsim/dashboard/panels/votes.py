@@ -1,4 +1,9 @@
-"""The table of votes on one block: a row for each validator, and a column for each phase."""
+"""Draws the dashboard's table of votes on one block, with a column for each phase of the protocol.
+
+Each validator has a row, but on a small screen, a *group* of validators that are alike shares one.
+``vote_table`` supplies the columns. Unless the user asks for the table, the panel shows the
+*waterfall* instead: bars of how long each validator waited. An *opaque* protocol shows no votes.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +50,7 @@ def votes(scene: Scene, width: int, height: int) -> list[Row]:
     columns = _main_columns(scene)
     # Rows are joined if they agree in the columns that are compared: at first in all of them, then
     # regardless of the height, which is the last column, and at last in their state alone.
-    groupings = [_groups(scene, states, it) for it in (None, columns, columns[:-1], [])]
+    groupings = [_groups(scene, states, compared) for compared in (None, columns, columns[:-1], [])]
     rows: list[Row] = []
     for groups in groupings:
         if len(groups) < height or groups is groupings[-1]:
@@ -71,6 +76,7 @@ def _main_columns(scene: Scene) -> list[Column]:
 
 
 def _further_columns(scene: Scene) -> Iterator[Column]:
+    """Yields the columns that a wide screen adds: executions, neighbouring blocks and details."""
     ballot = scene.ballot
     if ballot is not None and ballot.steps:
         yield vote_table.executed(scene, ballot)
@@ -78,7 +84,9 @@ def _further_columns(scene: Scene) -> Iterator[Column]:
         shown, steps = ballot.block.sequence, range(1, MAX_FURTHER_BLOCKS + 1)
         near = [shown + step for step in steps] + [shown - step for step in steps]
         others = [other for other in map(scene.model.ballots.of_block, near) if other]
-        for other in sorted(others[:MAX_FURTHER_BLOCKS], key=lambda it: it.block.sequence):
+        for other in sorted(
+            others[:MAX_FURTHER_BLOCKS], key=lambda near_ballot: near_ballot.block.sequence
+        ):
             yield vote_table.further_block(scene, other)
     yield from vote_table.details(scene)
 
@@ -121,15 +129,17 @@ def _cell(column: Column, group: list[NodeId]) -> str:
 
 
 def _width(column: Column, groups: list[list[NodeId]]) -> int:
-    texts = (column.heading, *column.totals.values(), *(_cell(column, it) for it in groups))
+    texts = (column.heading, *column.totals.values(), *(_cell(column, group) for group in groups))
     return max(map(len, texts)) + GAP
 
 
 def _table(
     scene: Scene, states: States, groups: list[list[NodeId]], columns: list[Column], width: int
 ) -> Iterator[Row]:
+    """Yields the headings, a row for each group, and the rows of totals."""
     sized = [(column, _width(column, groups)) for column in columns]
-    space = width - 3 - sum(wide for _, wide in sized)
+    # The marks before a name take three cells. `space` is what is left for names and states.
+    space = width - 3 - sum(cells_wide for _, cells_wide in sized)
     # States wrap before names are shortened, and the totals' labels stand below both.
     max_name_cells = max(MIN_NAME_CELLS, space - MIN_STATE_CELLS)
     names = [
@@ -139,23 +149,23 @@ def _table(
     longest = max(len(words) for words, _ in states.values())
     state_cells = max(MIN_STATE_CELLS, min(longest, space - name_cells))
     labels = list(dict.fromkeys(label for column in columns for label in column.totals))
-    lead = max(name_cells + state_cells, min(space, max(map(len, labels), default=0)))
+    left_cells = max(name_cells + state_cells, min(space, max(map(len, labels), default=0)))
     for column in _further_columns(scene) if width >= WIDE else ():
         wide = _width(column, groups)
-        if lead + wide <= space:
+        if left_cells + wide <= space:
             sized.append((column, wide))
             space -= wide
     headings = "".join(column.heading.ljust(wide) for column, wide in sized)
-    yield row(span(" " * (3 + lead + GAP) + headings.rstrip(), "head"))
+    yield row(span(" " * (3 + left_cells + GAP) + headings.rstrip(), "head"))
     for group, name in zip(groups, names, strict=True):
         words, style = states[group[0]]
         first, *rest = wrapped(words, state_cells, len(words)) or [""]
         yield row(
             *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
-            span(f" {first:<{lead - name_cells + GAP}}", style),
+            span(f" {first:<{left_cells - name_cells + GAP}}", style),
             "".join(_cell(column, group).ljust(wide) for column, wide in sized).rstrip(),
         )
         yield from (row(span(" " * (3 + name_cells) + line, style)) for line in rest)
     for label in labels:
         totals = "".join(column.totals.get(label, "").ljust(wide) for column, wide in sized)
-        yield row(span(f"   {label:>{lead}}  ", "head"), span(totals.rstrip(), "strong"))
+        yield row(span(f"   {label:>{left_cells}}  ", "head"), span(totals.rstrip(), "strong"))

@@ -1,4 +1,9 @@
-"""A block as a waterfall: how long each validator waited for the proposal and for each quorum."""
+"""Draws the *waterfall* of a block: bars of how long each validator waited for each phase.
+
+A bar has a segment for each *milestone*: the proposal, and the quorum of each vote. It is taken
+from a *ballot*, the voting on the block in one view. If a Byzantine leader has proposed several
+*versions* of the block, letters beside the bar say which ones the validator has seen.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +31,7 @@ class Labels(NamedTuple):
     """The words beside a bar. Validators with equal labels can share a row."""
 
     state: tuple[str, str]
+    """The words and the style of the validator's state, such as "down"."""
     letters: str
     note: str
     """The reason why the validator lacks the block, such as a missing vote; empty if it has it."""
@@ -46,15 +52,15 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
     axis_us = max(bar.length_us for bar in finished or bars.values())
     names = [vote_table.group_name(scene, group, width // 4) for group in groups]
     name_cells = min(max(map(cell_len, names)), width // 3) + 1
-    state_cells = max(len(each.state[0]) for each in labels.values()) + 1
-    letter_cells = max(len(each.letters) for each in labels.values()) + 1
+    state_cells = max(len(label.state[0]) for label in labels.values()) + 1
+    letter_cells = max(len(label.letters) for label in labels.values()) + 1
     left = 3 + name_cells + state_cells + letter_cells
     bar_cells = max(len(GLYPHS), width - left - NOTE_CELLS)
     title = f"{vote_table.block_title(scene, ballot)}: {tally or 'who waited how long'}"
-    versions = {each.letters for each in labels.values() if len(each.letters) == 1}
+    versions = {label.letters for label in labels.values() if len(label.letters) == 1}
     rows = [heading(title, width), _legend_row(scene, ballot)]
     for group, name in zip(groups, names, strict=True):
-        bar = max((bars[node] for node in group), key=lambda each: each.length_us)
+        bar = max((bars[node] for node in group), key=lambda member_bar: member_bar.length_us)
         (state, state_style), letters, note = labels[group[0]]
         took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
         # Bars have the colours of GLYPHS, unless validators hold different versions.
@@ -80,7 +86,8 @@ def _version_style(letter: str) -> str:
 def _labels(
     scene: Scene, ballot: Ballot, bars: dict[NodeId, Bar]
 ) -> tuple[str, dict[NodeId, Labels]]:
-    """The count of the votes that the block lacks, if any, and the labels of each validator."""
+    """A text such as ``2 of 3 commit votes`` if the block lacks votes, and each validator's
+    labels."""
     tally, notes = "", {}
     if ballot is scene.current_ballot:
         notes = {node.id: scene.info.say("wants view {}", node.view) for node in scene.callers}
@@ -107,10 +114,10 @@ def _groups(
     alike: dict[object, list[NodeId]] = {}
     for node in sorted(labels, key=lambda node: (bars[node].is_done, -bars[node].length_us)):
         is_apart = node == scene.primary or scene.info.ids.index(node) == scene.selected
-        alike.setdefault(node if is_apart else (labels[node], len(bars[node].waits)), []).append(
-            node
-        )
+        key = node if is_apart else (labels[node], len(bars[node].waits))
+        alike.setdefault(key, []).append(node)
     groups: list[list[NodeId]] = []
+    # Find the smallest size of a group with which all rows fit.
     for size in range(1, len(labels) + 1):
         groups = [ids[at : at + size] for ids in alike.values() for at in range(0, len(ids), size)]
         if len(groups) <= rows:
@@ -142,7 +149,9 @@ def _bar(bar: Bar, axis_us: int, width: int, version_style: str) -> Row:
     for index, (milestone, until_us) in enumerate(bar.waits):
         glyph, style = GLYPHS[milestone]
         end = until_us * width // max(1, axis_us)
-        if index or until_us * 100 > axis_us:  # all but the leader's wait for its own proposal
+        # Each wait gets a cell, except a first one below 1 %, such as the leader's for its own
+        # proposal. A cell is also kept for each later wait.
+        if index or until_us * 100 > axis_us:
             end = max(end, column + 1)
         end = min(end, width - len(bar.waits[index + 1 :]))
         duration = f" {seconds(until_us - since_us)} "

@@ -1,4 +1,8 @@
-"""Chooses the speed of a run in real days from what is happening in it."""
+"""Chooses the dashboard's playback speed for a run whose days take 24 virtual hours.
+
+It slows down after a *notable* event, such as a fault or an auction. It goes faster around the
+scenario's *steps* (planned transactions), and fastest through quiet gaps and closed hours.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ SLOW_NS: Final = 4_000_000_000
 REPEAT_US: Final = 30 * 60_000_000
 """Events of one kind slow the run only once in this time, so that a flapping link can't stop it."""
 BUSY_US: Final = 5 * 60_000_000
-"""The time after a planned step or fault that is not skipped."""
+"""For this long after a planned step or fault, the run plays at the speed ``BUSY``."""
 
 
 class Stretch(NamedTuple):
@@ -36,7 +40,9 @@ class AutoPace:
         self._run: Final = run
         self._steps_us: Final = sorted(step.at_us for step in run.simulation.plan)
         self._seen = 0
+        """The number of notable events that have been dealt with."""
         self._slowed_us: Final[dict[str, int]] = {}
+        """The virtual time at which each kind of event last slowed the run."""
         self._slow_until_ns = 0
         self._cause = ""
 
@@ -57,6 +63,7 @@ class AutoPace:
         next_us = min((at_us for at_us in times_us if at_us > now_us), default=end_us)
         hours = run.simulation.measurement.service.hours
         if hours and now_us not in hours and not self._may_be_extended(hours):
+            # Skip to the next opening, or to the next planned time if that comes first.
             opens_us, _ = next(hours.periods(now_us, next_us), (next_us, 0))
             return Stretch(CLOSED, "skipping closed hours", opens_us)
         if any(fault.until_us is None for fault in run.model.history.faults):

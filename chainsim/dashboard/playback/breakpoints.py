@@ -1,4 +1,8 @@
-"""Parses breakpoints such as ``prepared at sbp``, ``height 40`` or ``view-change``."""
+"""Parses the dashboard's breakpoints, such as ``prepared at v2``, ``height 40`` or ``view-change``.
+
+A breakpoint becomes a ``Condition``: a test of each record in the run's trace, which pauses the run
+when it is true.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +23,7 @@ REACHED: Final = (
     "new-view-entered",
     "halted",
 )
+"""The states that a replica reports in a ``Reached`` record."""
 
 
 def _reached(event: str) -> Condition:
@@ -54,8 +59,10 @@ def parse(text: str, nodes: Sequence[str], terms: Mapping[str, str] | None = Non
 
     ``terms`` maps PBFT's terms to the protocol's own; both are accepted. Raises ``BadBreakpoint``.
     """
-    shared = {own: word for word, own in (terms or {}).items() if own not in (*EVENTS, *nodes)}
-    words = [shared.get(word, word) for word in text.split()]
+    pbft_terms = {
+        term: word for word, term in (terms or {}).items() if term not in (*EVENTS, *nodes)
+    }
+    words = [pbft_terms.get(word, word) for word in text.split()]
     event, rest = (words[0], words[1:]) if words else ("", [])
     if event not in EVENTS:
         raise BadBreakpoint(_unknown("event", event, EVENTS))

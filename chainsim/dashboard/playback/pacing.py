@@ -12,7 +12,8 @@ SPEEDS: Final = (
 """Speed steps in virtual milliseconds per wall-clock second; the next step is unlimited (None)."""
 NORMAL: Final = 1_000
 AUTOMATIC: Final = 0
-"""The default speed: that of ``AutoPace`` in real days, and otherwise ``NORMAL``."""
+"""Stands for the default speed: ``AutoPace`` chooses it if days take 24 virtual hours, and
+otherwise it is ``NORMAL``."""
 MAX_LAG_NS: Final = 500_000_000
 """Wall-clock lag beyond which the simulation stops trying to catch up."""
 

@@ -1,4 +1,8 @@
-"""Playback control for a run: pause, speed, single steps, seeks and breakpoints."""
+"""Playback control for the dashboard's run: pause, speed, single steps, seeks and breakpoints.
+
+A *seek* runs at full speed to the time in ``run.goal``. To go back, it executes the run again from
+the start. A *notable* event is one that the user can jump to, such as a fault or an auction.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,9 @@ class Player:
         """The breakpoint as the user typed it; empty if there is none."""
         self._say: Final = say
         self._break: Condition | None = None
+        """The parsed breakpoint."""
         self._once: Condition | None = None
+        """A further condition that stops the run only once, as for "next block"."""
 
     def idle(self) -> bool:
         """Whether the run is paused or over, and is not jumping to another time."""
@@ -83,6 +89,7 @@ class Player:
         return until_us if target_us is None else min(target_us, until_us)
 
     def _arrived(self, back: bool) -> None:
+        """Ends a seek. A forward one leaves the run paused; one ``back`` resumes as it was."""
         if self.auto:
             self.auto.forget()
         if self.run.halted_by is not None:
@@ -93,6 +100,7 @@ class Player:
         self.start()
 
     def _halt(self, record: Record) -> None:
+        """Pauses the run, and tells the user of the record at which it stopped."""
         self.playing = False
         self._stop_once(None)
         info = self.run.model.info
@@ -106,8 +114,10 @@ class Player:
         run.simulation.suite.catch_up()
         for check in run.simulation.suite.checks:
             if check.findings:
-                found = check.findings[0]
-                run.model.on_violation(Violation(found.at_us, found.node, check.name, found.what))
+                finding = check.findings[0]
+                run.model.on_violation(
+                    Violation(finding.at_us, finding.node, check.name, finding.what)
+                )
 
     def _violation_count(self) -> int:
         suite = self.run.simulation.suite
@@ -238,6 +248,7 @@ class Player:
         return lambda _: self._violation_count() > broken
 
     def _stop_once(self, condition: Condition | None) -> None:
+        """Sets the condition that applies once, and makes the run stop at it or the breakpoint."""
         self._once = condition
-        found = [each for each in (self._once, self._break) if each is not None]
-        self.run.stop_when = (lambda r: any(each(r) for each in found)) if found else None
+        tests = [test for test in (self._once, self._break) if test is not None]
+        self.run.stop_when = (lambda r: any(test(r) for test in tests)) if tests else None

@@ -1,4 +1,8 @@
-"""Dashboard adapter for real processes, which accept faults but can't be paused or rewound."""
+"""Lets the dashboard watch validators that run as real processes (``--real``).
+
+They accept faults, but can't be paused or rewound. So this subclass of ``LiveRun`` refuses every
+change for which a simulation would be executed again from its start.
+"""
 
 from __future__ import annotations
 
@@ -45,18 +49,20 @@ class RealLiveRun(LiveRun):
         simulation.recorder.subscribe(Executed, self._execute)
 
     def _build(self) -> None:
+        """Attaches to the running network, where the base class would build a simulation."""
         self.simulation = self._network.simulation
         self.recording.attach(self.simulation)
         self._follow()
 
     def _execute(self, record: Executed) -> None:
+        """Executes the next block on the local ledger, once an honest validator has reported it."""
         is_next = record.sequence == self._ledger.height + 1
         if is_next and record.block is not None and record.node in self.simulation.context.honest:
             self._ledger.execute_block(record.sequence, self._time_us, record.block.batch)
             self._time_us = record.block.header.time_us
 
     def ledger(self, without: Collection[NodeId] = ()) -> Ledger:
-        return self._ledger  # It keeps a single ledger of its own.
+        return self._ledger  # There is only this one, so `without` has no effect.
 
     def advance(self, until_us: int, deadline_ns: int) -> None:
         self._network.step()
@@ -74,5 +80,6 @@ class RealLiveRun(LiveRun):
             super().end_live(index)
 
     def _execute_again(self, events: int | None = None) -> None:
+        """Takes back the change that would need a new execution, and refuses it."""
         self._restore()
         raise Refused("with --real, a scheduled fault can't be changed")

@@ -1,4 +1,7 @@
-"""Compares a replay with its recording while it runs."""
+"""Compares a replay in the dashboard with the recorded run, while it plays.
+
+The run's folder has its main events (*milestones*) and its *digest*, the hash of all its events.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +22,13 @@ class ReplayCheck:
         self._folder: Final = folder
         recorded = self._recorded = recorded_of(folder)
         self.legacy: Final = legacy_of(recorded)
+        """The behaviour of the release that made the recording."""
         self._digest: Final = (
             recorded.digest if recorded and recorded.ended != "interrupted" else None
         )
         """The recorded digest; None if the recorded run was interrupted."""
         self.cut_us: Final = recorded.cut_us if recorded else None
+        """The time at which the recorded run was interrupted, if it was."""
         self._comparison: Comparison | None = None
 
     def recorder(self) -> Recorder:

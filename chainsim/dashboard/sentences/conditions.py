@@ -1,4 +1,9 @@
-"""Names the state of a validator in plain words, for its band, its row and the cause."""
+"""Names the state of a validator in plain words, such as "cut off" or "clock 2 s ahead".
+
+The dashboard uses them in a validator's row, in the *bands* (labelled strips) of its timeline, and
+in the sentence on the cause of trouble. A ``Mark`` is a state with its details, and a *deed* is
+what a Byzantine validator has actually done.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,8 @@ ABSENCES: Final[dict[Inability, Names]] = {
     Inability.ALONE: ("waits alone for a new leader", "waits alone"),
     Inability.SILENT: ("Byzantine: silent", "silent"),
 }
-"""The short names of the absences whose ``words`` don't suit a band."""
+"""Short names for the reasons why a validator can't vote, where ``Inability.words`` is too long
+or unsuitable for a band."""
 KINDS: Final[dict[str, Names]] = {
     "diverge": ("diverged",),
     "clog": ("messages held back", "held back"),
@@ -53,7 +59,7 @@ KINDS: Final[dict[str, Names]] = {
     "full": ("disk full",),
     "proactive-recovery": ("restarts in turn", "restarts"),
 }
-"""The names of the impairments whose settings don't matter."""
+"""The names of the kinds of fault whose description doesn't depend on their settings."""
 ACTS: Final[dict[Act, str]] = {
     "conflicting": "sent conflicting messages",
     "changed": "changed messages",
@@ -81,17 +87,19 @@ def names_of_mark(scene: Scene, node: NodeId, mark: Mark) -> Names:
 
 
 def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
-    """The deed of a validator under a Byzantine fault, in the words of the run's story if they
-    fit its acts; empty if it has done nothing."""
+    """Describes what a validator has done under the Byzantine fault with this ``index``; empty if
+    it has done nothing."""
     traits = traits_of(scene.info.faults[index].behaviour)
-    for own in scene.probe.deeds.get(index, ()):
-        if own.node != id_ or not own.counts:
+    for deeds in scene.probe.deeds.get(index, ()):
+        if deeds.node != id_ or not deeds.counts:
             continue
-        if own.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
+        # `DEED` is the behaviour's own phrase. A behaviour that alters or drops messages is
+        # described by its counted acts instead, unless it attacks as the leader.
+        if deeds.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
             return traits.DEED
-        if own.attacked:
-            return listed([words for act, words in ACTS.items() if act in own.counts])
-        if traits.TAKES_LEAD and "ignored" in own.counts:
+        if deeds.attacked:
+            return listed([words for act, words in ACTS.items() if act in deeds.counts])
+        if traits.TAKES_LEAD and "ignored" in deeds.counts:
             return ACTS["ignored"]
     return ""
 

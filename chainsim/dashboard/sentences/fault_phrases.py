@@ -1,4 +1,8 @@
-"""Says what a fault does and to whom, in the phrases of the summary."""
+"""Says what a fault does and to whom, for the dashboard's history: ``v1 and v2 down``.
+
+It shortens the phrases of the run's final summary. Each kind of fault has a template, ``PHRASE``,
+in which ``{who}`` stands for the nodes. A ``FaultLine`` is one period in which a fault was active.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ from scenarios.faults.process import Pause, SlowCpu
 
 
 class _LabelNames(FaultNames):
-    """Saves room, and leaves the tense to the label's times: ``Ministry down``."""
+    """Names the nodes in a fault's phrase, without "was" or "were": ``Ministry down``."""
 
     VERBS = ("", "")
 
@@ -30,14 +34,15 @@ class _LabelNames(FaultNames):
     """Whether several nodes are counted instead of named: ``3 validators down``."""
 
     def of(self, nodes: Iterable[str]) -> str:
-        own = list(dict.fromkeys(nodes))
-        if own[1:] and (self.is_counted or self._members == set(own)):
-            return plural(len(own), "validator" if self.are_validators(own) else "node")
-        return super().of(own)
+        distinct = list(dict.fromkeys(nodes))
+        if distinct[1:] and (self.is_counted or self._members == set(distinct)):
+            return plural(len(distinct), "validator" if self.are_validators(distinct) else "node")
+        return super().of(distinct)
 
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         sides = sorted(fault.groups, key=len)
-        if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):  # no side is "the others"
+        # Unless there are just a smaller and a larger side, none can be called "the others".
+        if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):
             return f"network split: {' | '.join(map(self.of, sides))}"
         if self.is_counted and (hit := sides[0] if sides else fault.nodes)[1:]:
             template = (template or traits_of(fault.kind).PHRASE).replace("{who}", self.of(hit))
@@ -57,6 +62,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
         line = replace(line, groups=sides_of(fault, info.committee.ids))
     if isinstance(fault, Pause):  # as in its lane, since "paused" is a state of the playback
         return names.fault(line, "{who} frozen")
+    # A link fault without `node` applies only from some nodes to others.
     is_directed = isinstance(fault, Link) and not fault.node
     if isinstance(fault, Link | SlowCpu | SlowFsync | Full | ClockFault) and not is_directed:
         is_all = set(hit).issuperset(info.committee.ids) or targets == ("all",)
@@ -64,14 +70,16 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
             f"{'all validators' if is_all else names.fault(line, '{who}')}: {impairment(fault)[0]}"
         )
     if behaviour := info.faults[index].behaviour:
-        deeds = [each for period in periods for each in period.deeds or ()]
-        if any(period.until_us is None for period in periods):  # the trace has them only later
+        deeds = [deed for period in periods for deed in period.deeds or ()]
+        # The deeds of a period that still lasts are not in the trace yet.
+        if any(period.until_us is None for period in periods):
             deeds += scene.probe.deeds.get(index, ())
-        if not any(each.counts for each in deeds):
+        if not any(deed.counts for deed in deeds):
             return names.fault(line, "{who} Byzantine") + ", no attack" * bool(periods)
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
-    # A phrase such as "some connections kept failing" names nobody, unlike those on messages.
+    # Put the nodes before a phrase that names none, such as "some connections kept failing". The
+    # phrases of faults on messages name their nodes without "{who}".
     if "{who}" not in fault.PHRASE and targets and not isinstance(fault, Mangle | Link | Clog):
         return f"{names.fault(line, '{who}')}: {phrase}"
     return phrase

@@ -1,4 +1,9 @@
-"""The sentence below the tiles, which gives the cause of the network's health."""
+"""Words the dashboard's one-line explanation of the network's health.
+
+An example is "No quorum: v1 and v2 are down." The sentence consists of clauses on the validators'
+*troubles* (being down, cut off and so on) and on the service to clients. It comes in several
+wordings, of which the panel shows the longest that fits.
+"""
 
 from __future__ import annotations
 
@@ -27,11 +32,13 @@ class Detail(Enum):
     """How much a clause says of its validators, from the most to the least."""
 
     TIMES = auto()
+    """Validators are named, with the time at which their trouble began."""
     NAMES = auto()
     COUNTS = auto()
     """Several validators are counted, and a single one is named. Only their rows say how they are
     impaired."""
     NUMBERS = auto()
+    """Like ``COUNTS``, but with bare numbers if there are several states: "2 are down"."""
 
 
 def causes(scene: Scene) -> Iterator[str]:
@@ -60,15 +67,15 @@ def causes(scene: Scene) -> Iterator[str]:
     lead = f"{stall}: " if is_stalled and health is Health.DEGRADED else ""
     if margin.halted and not margin.needs_byzantine:
         lead = "no leader: " if margin.lacks_leader else "no quorum: "
-    # A sentence that begins with a validator's id keeps its spelling.
-    is_named = scene.service.periods[-1].reason.kind == "term-lost"
+    # The sentence is capitalised, unless it begins with a validator's name or id.
+    begins_with_name = scene.service.periods[-1].reason.kind == "term-lost"
     if scene.troubles:
         states = {trouble.mark for trouble in scene.troubles.values()}
-        is_named = len(scene.troubles) < margin.n or margin.n == 1 or len(states) > 1
+        begins_with_name = len(scene.troubles) < margin.n or margin.n == 1 or len(states) > 1
 
     def sentence(clauses: list[str]) -> str:
         text = lead + ("; ".join(clauses) or "the leader is being replaced")
-        return f"{text}." if is_named and not lead else sentences([text])
+        return f"{text}." if begins_with_name and not lead else sentences([text])
 
     for level in Detail:
         yield sentence([*_validators(scene, level), *_service(scene, level)])
@@ -112,11 +119,12 @@ def _fork(scene: Scene, fork: Fork) -> Iterator[str]:
 def _validators(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each state of members that are not well, the worst first."""
     sides = scene.margin.sides
+    # A single validator that is apart from a larger group is "cut off", which is no split.
     is_split = len(sides) > 1 and (len(sides[1]) > 1 or len(sides[0]) == 1)
     is_split = is_split and not scene.margin.needs_byzantine
     is_counted = level in (Detail.COUNTS, Detail.NUMBERS)
     groups: dict[str, list[NodeId]] = {}
-    for node, (_, _, mark) in sorted(scene.troubles.items(), key=lambda each: -each[1].mark.state):
+    for node, (_, _, mark) in sorted(scene.troubles.items(), key=lambda item: -item[1].mark.state):
         # Without a quorum, no side is "the others" from which the rest would be cut off.
         if not (is_split and mark.is_apart):
             state = state_words(scene, node, mark)
@@ -143,7 +151,8 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
 
 
 def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> str:
-    """The deed of Byzantine validators, or else a start that the tile's time may not be."""
+    """The end of a clause: what a Byzantine validator has done, or else when the trouble began, if
+    other troubles began at other times."""
     troubles = [scene.troubles[node] for node in ids]
     mark = troubles[0].mark
     if mark.state is LaneState.CHEATS and mark.fault is not None and not ids[1:]:
@@ -164,7 +173,7 @@ def _node_name(scene: Scene, node: NodeId) -> str:
 def _service(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
-    # A reason has the states of validators as they were when its period began.
+    # The reason lists the validators' states as they were when the period began, so drop those.
     names = tuple(_node_name(scene, node) for node in period.reason.nodes)
     reason = replace(period.reason, nodes=names, states=())
     if reason.timeout_us and reason.kind not in TEMPLATES:

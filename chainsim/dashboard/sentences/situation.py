@@ -1,4 +1,9 @@
-"""The sentences of the consensus view: who leads, what progress waits for, and who is at fault."""
+"""The dashboard's sentences on consensus: who leads, what the next block waits for, who attacks.
+
+Each function reads a ``Scene``, the data of one frame. A *ballot* is the voting on one block in one
+view, and a *version* is one proposed content of that block. ``info.say`` fills in a template, and
+replaces PBFT's terms by those of the run's protocol.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +68,7 @@ def leader(scene: Scene) -> str:
     if info.protocol.rounds:  # each block has its own rounds and leaders
         text += f" of block {scene.model.height + 1}"
     trouble = scene.troubles.get(scene.leader)
-    if trouble and trouble.mark.state is not LaneState.CHEATS:  # ATTACK tells of that
+    if trouble and trouble.mark.state is not LaneState.CHEATS:  # `attacks` describes that
         return f"{text}, but is {state_words(scene, scene.leader, trouble.mark)}."
     ballot = scene.current_ballot
     if ballot is not None:
@@ -105,7 +110,7 @@ def progress(scene: Scene) -> str:
 
 
 def _is_prepared(scene: Scene) -> bool:
-    """Whether a version of the next block has the first votes that it needs in this view."""
+    """Whether a version of the next block has a quorum of the first vote (prepare) in this view."""
     ballots, ballot = scene.model.ballots, scene.current_ballot
     if ballot is None or ballot.block.sequence <= scene.model.height or ballot.view != scene.view:
         return False
@@ -117,7 +122,8 @@ def _is_prepared(scene: Scene) -> bool:
 
 
 def waited(scene: Scene, since_us: int) -> str:
-    """The time since ``since_us``, without the extra time that a finished run gave its checks."""
+    """The time since ``since_us``. The time for which a finished run went on for its checks doesn't
+    count."""
     return seconds(max(0, min(scene.now_us, scene.service.length_us) - since_us))
 
 
@@ -138,9 +144,9 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
     """Say what an undecided block waits for, such as ``for 2 more commit votes``."""
     ballots, votes = scene.model.ballots, scene.model.ballots.signed_steps[1:]
     deciders = set[NodeId]().union(*ballot.steps.get(COMMITTED, {}).values())
-    honest = [it for it in scene.voting if it.id in deciders and not it.byzantine]
-    if honest and all(it.executed < scene.model.height for it in honest):
-        return f"for {names_of(scene, [it.id for it in honest])} to catch up and execute it"
+    honest = [node for node in scene.voting if node.id in deciders and not node.byzantine]
+    if honest and all(node.executed < scene.model.height for node in honest):
+        return f"for {names_of(scene, [node.id for node in honest])} to catch up and execute it"
     if honest or not votes:
         return "to be executed"
     if scene.view_change or ballot.view < scene.view:
@@ -170,7 +176,7 @@ def attacks(scene: Scene) -> str:
     groups: dict[str, list[NodeId]] = {}
     for node in scene.probe.nodes:
         if node.byzantine:
-            faults = (each.mark.fault for each in scene.present(node.id))
+            faults = (stretch.mark.fault for stretch in scene.present(node.id))
             deeds = (deed_of(scene, node.id, index) for index in faults if index is not None)
             done = listed(list(filter(None, deeds))) or "made no attack so far"
             if node.id not in scene.committee:

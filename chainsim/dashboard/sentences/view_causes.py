@@ -17,21 +17,31 @@ def why(history: History, change: ViewChange, clock: Clock, leader: str) -> str:
     """The fault that affected the old ``leader`` when the change began, or shortly before, as in
     ``as mof was down``; empty if there was none."""
     at_us, node = change.started_us, change.before
-    downs = [it for it in history.stops.get(node, ()) if it.state == "down" and it.from_us <= at_us]
+    # In this order: the leader was down, a fault was active, it had been down, or a fault had
+    # ended.
+    downs = [
+        stop
+        for stop in history.stops.get(node, ())
+        if stop.state == "down" and stop.from_us <= at_us
+    ]
     if downs and downs[-1].until_us > at_us:
         return f"as {leader} was down"
-    effective = (it.as_carried_out() for it in reversed(history.faults) if not it.no_effect)
-    faults = [it for it in effective if node in it.nodes and it.from_us <= at_us]
-    acting = [it for it in faults if it.until_us is None or it.until_us > at_us]
+    effective = (
+        fault.as_carried_out() for fault in reversed(history.faults) if not fault.no_effect
+    )
+    faults = [fault for fault in effective if node in fault.nodes and fault.from_us <= at_us]
+    acting = [fault for fault in faults if fault.until_us is None or fault.until_us > at_us]
     if acting:
+        # A `CONDITION` is a verb and the rest of a clause that describes the fault's victim.
         conditions = filter(None, (traits_of(fault.kind).CONDITION for fault in acting))
         named = (f"as {leader} {PAST[verb]} {rest}" for verb, rest in conditions)
-        # The words follow the time of the takeover, which a fault may have delayed until its end.
+        # The caller puts these words after the time of the takeover. A fault that had ended by
+        # then gets "after" instead of "during".
         ended_us = acting[0].until_us
         if ended_us is not None and ended_us <= (change.entered_us or at_us):
             return next(named, f"after the {acting[0].kind} fault ended at {clock.at(ended_us)}")
         return next(named, f"during the {acting[0].kind} fault")
     if downs and downs[-1].until_us > at_us - RECENT_US:
         return f"as {leader} was down until {clock.time(downs[-1].until_us)}"
-    recent = (it for it in faults if (it.until_us or 0) > at_us - RECENT_US)
-    return next((f"after the {it.kind} fault" for it in recent), "")
+    recent = (fault for fault in faults if (fault.until_us or 0) > at_us - RECENT_US)
+    return next((f"after the {fault.kind} fault" for fault in recent), "")

@@ -1,4 +1,9 @@
-"""Formats trace records and numbers for the dashboard."""
+"""Formats events and amounts for the dashboard's narrow columns.
+
+The events are records of the run's trace, or entries of the simulator's scheduler. A *milestone* is
+a ``Reached`` record, in which a replica reports a state such as "prepared". Amounts are given in
+minor units, such as cents.
+"""
 
 from __future__ import annotations
 
@@ -109,7 +114,7 @@ def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
 
 
 def topic(record: Record, info: RunInfo) -> str:
-    """The names by which users know an event whose text has neither; empty for the others."""
+    """Further words under which the log's filter finds an event: "view change", or nothing."""
     if isinstance(record, Reached) and record.event in _VIEW_CHANGE:
         return f"view change {info.say('view change')}"  # also in the protocol's own terms
     return ""
@@ -123,6 +128,7 @@ def sentence(record: Record, info: RunInfo) -> str:
 def step_words(event: Entry) -> str:
     """Names an event of the scheduler, such as ``prepare reaches v2``."""
     _, priority, _, action, payload = event
+    # The action is usually a bound method of the host that the event concerns.
     target = getattr(action, "__self__", action)
     node = shown_node(getattr(target, "id", "a node"))
     return _STEPS.get(priority, "time passes").format(node, getattr(payload, "TYPE", "a message"))
@@ -130,7 +136,7 @@ def step_words(event: Entry) -> str:
 
 def with_names(text: str) -> str:
     """Replaces the node ids in a node's message with their display names."""
-    return re.sub(r"[\w-]+\.\w+", lambda found: shown_node(found[0]), text)
+    return re.sub(r"[\w-]+\.\w+", lambda match: shown_node(match[0]), text)
 
 
 def short_unit(asset: str, units: Units) -> str:
@@ -163,7 +169,7 @@ def whole_amount(minor: int, asset: str, units: Units) -> str:
 
 
 def short_wait(us: int) -> str:
-    """A wait, without fractions of a millisecond once it has two digits."""
+    """Formats a wait. From 10 ms to 1 s, it is rounded to whole milliseconds."""
     return long_duration(round(us, -3) if 10_000 <= us < 1_000_000 else us)
 
 

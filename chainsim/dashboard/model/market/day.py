@@ -1,4 +1,8 @@
-"""Arranges settlements by the times at which they were planned and at which they settled."""
+"""Adds up the value that was due and that has settled during a day, for the dashboard's chart.
+
+An *item* is a payment, a trade or a similar settlement. The day is divided into equal intervals,
+which are numbered from the start of the run.
+"""
 
 from __future__ import annotations
 
@@ -34,9 +38,10 @@ class Days:
     def __init__(self, day_us: int, currency: str, *, is_short: bool) -> None:
         """A run that ``is_short`` is followed second by second."""
         self._intervals: Final = day_us // SECOND_US if is_short else INTERVALS
-        self.interval_us: Final = -(-day_us // self._intervals)
+        self.interval_us: Final = -(-day_us // self._intervals)  # rounded up
         self._currency: Final = currency
         self._due: Final[dict[int, Counter[int]]] = defaultdict(Counter)
+        """Day -> interval -> the value that became due in it. ``_settled`` has the same form."""
         self._settled: Final[dict[int, Counter[int]]] = defaultdict(Counter)
 
     def add(self, items: Iterable[Item], sign: int = 1) -> None:
@@ -45,6 +50,7 @@ class Days:
             if item.asset != self._currency or item.rows[0].kind == "refund":
                 continue
             row, value = item.rows[0], sign * item.value.value
+            # An item counts as due at the earliest of these times.
             times_us = (item.planned_us, item.ended_us, row.due.at_us)
             interval = min(us for us in times_us if us is not None) // self.interval_us
             day = interval // self._intervals
@@ -61,6 +67,7 @@ class Days:
         last = now_us // self.interval_us
         day = last // self._intervals
         intervals = range(day * self._intervals, last + 1)
+        # The provisional items count only for this result, and are taken out again below.
         self.add(provisional)
         due, settled = (
             list(accumulate(values.get(interval, 0) for interval in intervals))

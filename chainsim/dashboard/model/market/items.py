@@ -1,4 +1,9 @@
-"""Groups rows of the table of settlements, and steps that move no value, into lines of a list."""
+"""Builds the *items* of the dashboard's market view: the entries of its lists.
+
+An item stands for rows of the run's table of settlements, each a ``Movement`` of value, or for a
+*step* (a planned transaction) that moves no value, such as a bid. The many rows of one coupon or
+sale form a single item.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from chainsim.results.values.money.valuation import Valuation
 from scenarios.plan.censoring import ROUTINE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
-"""The kinds whose rows form one item if they have the same subject and ending."""
+"""The kinds of rows that are merged into one item if they share their series and result."""
 
 
 class Item(NamedTuple):
@@ -42,7 +47,9 @@ class Item(NamedTuple):
         """Whether the item is listed only if it waits."""
         step = self.step
         if step and step.plan and step.plan.is_move and not step.code:
-            return True  # Most transfers of a move find nothing, and are never sent.
+            # An investor's change of custodian plans more transfers than it needs. Most find
+            # nothing to transfer, and are never sent.
+            return True
         return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
 
 
@@ -52,6 +59,7 @@ def of_rows(
     """Yields the items of the rows that are due, or will be."""
     groups: dict[object, list[Movement]] = defaultdict(list)
     for number, row in enumerate(rows):
+        # `COLUMN_OF` has the outcomes that the summary counts, such as on time or failed.
         if row.outcome in COLUMN_OF or (_is_ahead(row) and row.plan.step is not None):
             subject = row.kind, row.series, row.reference, row.outcome, row.ending
             groups[subject if row.kind in COLLECTIVE else number].append(row)
@@ -60,6 +68,7 @@ def of_rows(
         step = None if first.plan.step is None else steps.get(first.plan.step)
         planned_us = step.due_us if step and first.plan.at_us is None else first.plan.at_us
         ended_us = first.ended_us
+        # A settlement can end without a time of its own. Its step's time then stands in.
         if ended_us is None and first.ending and not _is_ahead(first):
             ended_us = (step.executed_us if step else None) or planned_us or 0
         value = Sum.of([row.value(account) for row in group for account in row.amounts])
@@ -81,10 +90,12 @@ def by_asset(items: Iterable[Item]) -> dict[str, Sum]:
     for item in items:
         sums[item.asset] += item.value
         for row in item.rows:
+            # Goods that are their own unit are a currency, so the trade is an exchange.
             if row.kind == "trade" and row.goods.unit == row.series:
                 sums[row.series] += Sum.of(list(row.goods.quantities.values()))
     return sums
 
 
 def _is_ahead(row: Movement) -> bool:
+    """Whether the settlement is not due yet."""
     return row.ending is not None and row.ending.kind == "not-due"

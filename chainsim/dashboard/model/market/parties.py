@@ -1,4 +1,7 @@
-"""The cash, the waiting payments and the connection of each party that has a client."""
+"""Reads each party's cash, waiting payments and connection, for the dashboard's market view.
+
+A *party* is an institution or investor on the ledger. It sends transactions through its *client*.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +17,7 @@ from chainsim.results.values.money.totals import Sum
 from consensus.types import NodeId
 
 ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "entry": "no entry"}
+"""The label for each reason why a client can't send. "entry" is the node through which it sends."""
 
 
 class Party(NamedTuple):
@@ -34,13 +38,14 @@ class Party(NamedTuple):
 def read_parties(
     run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item], currency: str
 ) -> dict[NodeId, Party]:
-    """The parties by their clients, troubled ones first."""
+    """Maps each client to its party's position. ``held`` are the payments that wait too long."""
     money = run.model.money
     balances = money.balances
     obstacles = run.simulation.measurement.service.absences.now
     owed: dict[str, list[int | None]] = defaultdict(list)
     for row in (row for item in held if item.asset == currency for row in item.rows):
         for account in row.amounts:
+            # `sides` gives the accounts of (payer, payee).
             owed[table.owner(row.sides(account)[0])].append(row.value(account))
     parties = {
         client: Party(
@@ -57,4 +62,5 @@ def read_parties(
 
 
 def _rank(party: Party) -> tuple[bool, int, str]:
+    """The sort key: disconnected parties first, then those that have the most to pay."""
     return not party.absence, -party.to_pay.value, party.id

@@ -1,4 +1,9 @@
-"""Reads the state of the market for a frame, at a cost that doesn't grow with past payments."""
+"""Reads the state of the market for a frame of the dashboard.
+
+It sorts *items* (payments, trades, and planned transactions or *steps* such as bids) into those
+that have ended, wait too long, are under way or are upcoming. A finished payment is judged only
+once, so the cost of a frame doesn't grow with the length of the run.
+"""
 
 from __future__ import annotations
 
@@ -46,21 +51,25 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     currency: str
     """The currency of ``parties`` and ``day``: that of all business, or else the home currency."""
     money: Settlements
+    """The totals of all settlements so far. ``standing`` splits them by state."""
     standing: Standing
     is_late: bool
     """Whether a settlement was late in a way that the verdict warns of."""
     is_delayed: bool
+    """Whether a settlement was on time, but slower than is normal."""
     extended_until_us: int | None
     """While the day is kept open after its close: the time at which it ends at the latest."""
     table: SettlementTable
     steps: Mapping[int, RequestRow]
+    """The requests of the planned transactions, by their position in the plan."""
     absent: Mapping[int, NodeId]
-    """For the steps that the dispatcher has held for an absent client: that client."""
+    """Step -> the client that is down or cut off, and for which that step is held back."""
     candidates: frozenset[NodeId]
-    """The nodes that follow the chain for an ``admit`` that has not ended."""
+    """The nodes that have applied for the validator set, and follow the chain meanwhile."""
     books: Books
     names: Mapping[str, str]
     subjects: Subjects
+    """The units and terms of assets and sales, which descriptions of transactions need."""
 
     def name(self, party: str) -> str:
         """A party's name as in the report."""
@@ -78,6 +87,7 @@ class MarketReader:
         requests = measurement.requests(run.now_us)
         self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
         self._valuation: Final = Valuation(run.scenario, simulation.genesis)
+        # Unless days take 24 hours, the chart treats the whole run as one day.
         day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
         self._currency = self._valuation.home
         if simulation.genesis.currencies[1:]:
@@ -121,6 +131,7 @@ class MarketReader:
         finished = list(of_rows(finished_rows, steps, self._valuation))
         items = list(of_rows(table.rows, steps, self._valuation))
         items += of_steps(steps, (*finished, *items))
+        # The current interval of the day's chart and the two before it count as recent.
         recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
         self._keep(finished, recent_us)
         ended, held, under_way, upcoming = [], [], [], []
@@ -172,7 +183,8 @@ class MarketReader:
         return Update([], tables.settlements, steps, result.money)
 
     def _note_delays(self, rows: Iterable[Movement]) -> None:
-        # Even a healthy network carries some transfers past the end of a compressed day.
+        # A scenario can compress a day into seconds. Even a healthy network then carries some
+        # transfers past the day's end, so only obligations such as coupons count as late.
         is_real = self._run.model.info.clock.is_real or self._run.scenario.calendar.hours
         for row in rows:
             if is_real or row.is_owed:
@@ -188,6 +200,7 @@ class MarketReader:
 
 
 def _extended_until_us(table: SettlementTable) -> int | None:
+    """The latest end of the business day, if it is kept open for a waiting settlement."""
     clock = table.clock
     for row in table.rows:
         overtime = row.due.overtime

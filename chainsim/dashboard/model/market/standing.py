@@ -1,4 +1,5 @@
-"""The value of a run's settlements in each state, which all views of the dashboard show."""
+"""Splits the value of a run's settlements by state, such as on time or overdue, for the
+dashboard."""
 
 from __future__ import annotations
 
@@ -9,8 +10,9 @@ from chainsim.dashboard.model.market.items import Item, by_asset
 from chainsim.results.values.money.totals import Settlements, Sum
 
 State = Literal["on_time", "late", "failed", "overdue", "held", "open"]
-"""The summary's columns. Until the run ends, what can still settle is told apart: ``overdue`` is
-taken out of ``failed``, and ``held`` out of ``open``."""
+"""The state of a settlement. The run's final summary has no ``overdue`` and ``held``: it counts
+them as ``failed`` and ``open``. While the run goes on, they can still settle: an overdue one has
+missed its deadline, and a held one has only waited longer than is normal."""
 
 Standing = Mapping[State, Mapping[str, Sum]]
 """The value by state and asset. Each settlement counts in exactly one state."""

@@ -1,4 +1,8 @@
-"""Describes the items of the market view, with the amounts and names of the report."""
+"""Puts the items of the dashboard's market view into words, with the report's amounts and names.
+
+An *item* is an entry of a list: a payment, a trade or a coupon with its ``rows`` of settlements, or
+only a *step* (a planned transaction) if it moves no value, as a bid does.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ from scenarios.verbs.spec import NEEDLESS
 LABELS: Final[dict[State, str]] = {
     "overdue": "overdue",
     "failed": "failed",
-    # Only a comparison with the run without faults shows which part of this they have "held up".
+    # Not "held up": the report uses that for what waits longer than in the run without faults.
     "held": "waiting",
     "late": "late",
     "on_time": "settled",
@@ -92,12 +96,13 @@ def _step(market: Market, step: RequestRow) -> str:
         return f"{market.name(sender)} sends {step.type}"
     body, name = body_of(step.plan), market.name(sender)
     if step.plan.is_move and isinstance(body, Transfer | ForcedTransfer):
-        # The plan has only a placeholder for the amount.
+        # A move takes an investor's holding to a new custodian. Its amount is not planned.
         return f"move of {body.amount.asset} from {body.source} to {body.target}"
     return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
 
 
 def _is_vote_of_admission(step: RequestRow) -> bool:
+    """Whether the step is the vote that adds a candidate to the validator set."""
     plan = step.plan
     return bool(plan and plan.verb and plan.verb.spec.admit and plan.type == "VALIDATOR_UPDATE")
 
@@ -129,8 +134,9 @@ def result(market: Market, item: Item) -> tuple[str, str]:
 
 
 def obstacle(market: Market, item: Item) -> str:
-    """Tells whom or what a waiting item waits for."""
+    """Says what a waiting item waits for, such as ``waits for Bank A (down)``."""
     step = item.step
+    # No transaction for the item is due yet, so report the last attempt, if there was one.
     if step is None or step.due_us > market.table.until_us:
         attempt = item.rows[0].plan.attempt
         return (
@@ -146,6 +152,7 @@ def obstacle(market: Market, item: Item) -> str:
         return "not in the chain"
     if step.code or step.reason:
         return f"refused ({step.code or step.reason})"
+    # The step has no result yet. Follow the steps that it waits for, to the first obstacle.
     for earlier in _awaited(market, step):
         absent = "" if earlier.step is None else market.absent.get(earlier.step, "")
         for client in (earlier.client, absent):
@@ -160,7 +167,7 @@ def obstacle(market: Market, item: Item) -> str:
 
 
 def _awaited(market: Market, step: RequestRow) -> Iterator[RequestRow]:
-    """Yields a step, the unfinished step for which the dispatcher holds it, and so on."""
+    """Yields an unfinished step, then the unfinished step that it waits for, and so on."""
     seen = set()
     while step.open and step.step not in seen:
         yield step
