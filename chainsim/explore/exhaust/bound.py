@@ -1,4 +1,9 @@
-"""The limits of an exhaustive search: views, time-outs, requests and equivocators."""
+"""Defines what the model checker (``chainsim exhaust``) searches: its limits, and its fixed inputs.
+
+The search tries every order of events in the agreement on one block. That is finite only within a
+*bound* on views, time-outs and requests. A Byzantine validator is not simulated: it is an
+*equivocator*, a fixed set of conflicting messages of which any may arrive at any time.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +58,8 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return tuple(name for name in self.names if name not in self.hostile)
 
     def renamings(self, setting: Setting) -> tuple[dict[str, str], ...]:
-        """All permutations of the interchangeable replicas: honest ones that never lead."""
+        """All permutations of the interchangeable replicas, as old name -> new name. Honest
+        replicas that lead no view within the bound are interchangeable."""
         leaders = {setting.primary(view) for view in range(self.views)}
         alike = [name for name in self.honest if self.symmetry and name not in leaders]
         return tuple(dict(zip(alike, order, strict=True)) for order in permutations(alike))
@@ -113,9 +119,9 @@ def bound_of(scenario: Scenario, *, requests: int, **limits: Any) -> Bound:
                 f'byzantine with behaviour = "{EQUIVOCATE}" as a fault: leave it out'
             )
         hostile += [name for name in fault.selectors() if name not in hostile]
-    strangers = [name for name in hostile if name not in names]
-    if strangers:
-        raise NotExplorable(f"name Byzantine nodes by their ids, not {', '.join(strangers)}")
+    unknown_names = [name for name in hostile if name not in names]
+    if unknown_names:
+        raise NotExplorable(f"name Byzantine nodes by their ids, not {', '.join(unknown_names)}")
     if requests > scenario.consensus.block_max_txs:
         raise NotExplorable("the requests exceed one batch: use fewer, or raise block_max_txs")
     return Bound(names=names, hostile=tuple(hostile), requests=requests, **limits)
@@ -143,6 +149,7 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
         parameters(scenario),
         protocol,
         requests,
+        # Batches A and B have the same requests, and differ only in their time stamp.
         (Batch(0, requests, proposer), Batch(1, requests, proposer)),
         own_tuning(scenario),
     )
@@ -162,6 +169,7 @@ def byzantine_messages(bound: Bound, setting: Setting) -> tuple[Message, ...]:
                     sign(_empty_view_change(declared.changes[0], (setting.chain, 0, name, view)))
                 )
             for batch in setting.batches:
+                # (chain, epoch, sender, view, sequence, digest)
                 where = (setting.chain, 0, name, view, 1, batch.digest)
                 if setting.primary(view) == name and view == 0:
                     messages.append(sign(declared.proposal(*where, batch=batch)))
@@ -170,6 +178,7 @@ def byzantine_messages(bound: Bound, setting: Setting) -> tuple[Message, ...]:
 
 
 def _empty_view_change(kind: type[Any], head: tuple[Any, ...]) -> Message:
-    """Build a view-change message that carries no prepared certificate."""
-    made: Message = kind(*head, 0, (), ()) if kind is ViewChange else kind(*head, 1)
-    return made
+    """Build PBFT's VIEW-CHANGE or QBFT's ROUND-CHANGE without a prepared certificate. ``head`` is
+    (chain, epoch, sender, view)."""
+    message: Message = kind(*head, 0, (), ()) if kind is ViewChange else kind(*head, 1)
+    return message

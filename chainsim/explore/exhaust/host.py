@@ -1,4 +1,10 @@
-"""Hosts one replica for the search, with a clock, timers and a running hash as its ledger."""
+"""Runs one real replica for the model checker, with a clock, timers and a running hash as its
+ledger.
+
+The host feeds the replica the events that the search chooses. It records what the replica sends,
+prepares and executes, and notices violations that show in one replica alone. A *slot* is the place,
+such as (view, sequence), for which an honest replica signs only one message of a type.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +28,7 @@ DEADLINES: Final = ("request", "new-view")
 """The names of the timers that the search may fire."""
 
 Sent = tuple[Message, tuple[str, ...]]
+"""A message and its receivers."""
 
 
 class Facts(NamedTuple):
@@ -59,7 +66,7 @@ class ReplicaHost:
             *declared.changes,
             Checkpoint,
         )
-        """Message types that an honest replica signs at most once per slot (rule 24)."""
+        """Message types that an honest replica signs at most once per slot (PBFT rule 24)."""
         self._carried: Final[tuple[type[Message], ...]] = (*self._guarded, FetchBatch, BatchReply)
         """Message types that the search delivers. Requests are preloaded, and STATUS and
         retransmissions add nothing, because a sent message stays deliverable."""
@@ -77,6 +84,7 @@ class ReplicaHost:
         )
         self.now_us = 0
         self.fired = 0
+        """The number of timers that have fired."""
         self._order: Final = nodes.host.EffectHost(nodes.host.Disk())
         """Applies effects in order. Replicas never crash here, so no effect waits for the disk."""
         self.sent: list[Sent] = []
@@ -88,7 +96,10 @@ class ReplicaHost:
         """The number of observable steps so far: milestones and sent messages."""
         self._header = ZERO_DIGEST
         self._statements: dict[tuple[str, int, int], bytes] = {}
+        """The digest that this replica has signed for each message type and slot."""
         self._handle(Boot(0))
+        # Without time-outs only the first primary needs the requests; the others' timers can't
+        # fire.
         if bound.timeouts or setting.primary(0) == name:
             for request in setting.requests:
                 self.receive(request)
@@ -140,7 +151,9 @@ class ReplicaHost:
         ignores such reports, because merged states can cause false ones; ``_send`` detects real
         conflicts."""
         first, second = report.misbehaviour.first, report.misbehaviour.second
-        one, other = (getattr(it, "digest", it.digest_bytes) for it in (first, second))
+        one, other = (
+            getattr(message, "digest", message.digest_bytes) for message in (first, second)
+        )
         same_slot = (first.TYPE, first.slot()) == (second.TYPE, second.slot())
         return isinstance(first, self._guarded) and same_slot and one != other
 
@@ -162,6 +175,7 @@ class ReplicaHost:
                 self.fault = f"{self.name} signs a second {message.TYPE} at {message.slot()}"
 
     def _execute(self, order: Deliver) -> None:
+        # The running hash stands in for both the block's hash and the ledger's state root.
         self.executed.append(order.batch.digest)
         self._header = digest_of("exhaust-header", self._header, order.batch.digest)
         members = self._setting.committee.members

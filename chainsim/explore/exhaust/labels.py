@@ -1,7 +1,9 @@
-"""Converts replicas and messages to plain values (labels), to compare, rename and print them.
+"""Converts replicas and messages to plain values (*labels*), to compare, rename and print them.
 
-A message's label is its content without signatures. A replica's label covers all its fields, except
-those that are constant or don't affect its behaviour.
+The model checker treats two states with equal labels as the same. A message's label is its content
+without signatures, such as ("prepare", "r1", 0, 1, "A") for type, sender, view, sequence and batch.
+A replica's label covers all its fields, except those that are constant or don't affect its
+behaviour.
 """
 
 from __future__ import annotations
@@ -55,6 +57,7 @@ SKIPPED: Final = frozenset(
         "_verify", "_own_keys", "_signer", "_keys", "_acceptable",
     }
 )  # fmt: skip
+"""The attributes of a replica and its parts that labels leave out."""
 
 
 class Labels:
@@ -93,6 +96,7 @@ class Labels:
                 label = (kind, sender, message.view, named, order)
             case _:
                 return (kind, sender, *map(self.of, message.body()))
+        # Other messages refer to this one by its digest, which depends on details that labels omit.
         self._digests.setdefault(message.digest_bytes, label)
         return label
 
@@ -102,10 +106,10 @@ class Labels:
 
     def replica(self, core: Any, pool: Any) -> Label:
         """Return all state that determines the replica's behaviour, as one hashable value."""
-        own = frozenset(
+        fields = frozenset(
             (name, self.of(value)) for name, value in vars(core).items() if name not in SKIPPED
         )
-        return (own, self.of(pool))
+        return (fields, self.of(pool))
 
     def added(self, attributes: Mapping[str, Any]) -> Any:
         """Label the attributes that a subclass adds to a replica. Raises ``Refused``."""
@@ -149,6 +153,7 @@ class Labels:
                 return value.epoch
             case Environment():
                 return None  # constant, apart from the pool
+        # An object can report which parts of it affect the replica's behaviour.
         if hasattr(value, "decisive"):
             return tuple(self.of(item) for item in value.decisive(self._votes))
         if isinstance(value, msgspec.Struct):
@@ -157,8 +162,8 @@ class Labels:
             names = value.__slots__
         else:
             names = vars(value)
-        wanted = [name for name in names if name not in SKIPPED]
-        return (type(value).__name__, *(self.of(getattr(value, name)) for name in sorted(wanted)))
+        relevant = [name for name in names if name not in SKIPPED]
+        return (type(value).__name__, *(self.of(getattr(value, name)) for name in sorted(relevant)))
 
 
 def renamed(value: Any, names: Mapping[str, str]) -> Any:

@@ -1,7 +1,8 @@
-"""Saves a counterexample as a schedule file, and replays it.
+"""Saves a violation that the model checker found as a *schedule* file, and replays it.
 
-The file contains the scenario, the bound and the events in order. A message is identified by its
-content, and must have been sent before it is delivered.
+The file contains the scenario, the limits of the search (its *bound*), and the deliveries and
+time-outs in order. A message is identified by its content, and must have been sent before it is
+delivered.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
 
 TIMER: Final = "timer "
+"""The prefix of an event that fires a timer; any other event describes a message."""
 
 
 class BadSchedule(Refused):
@@ -104,22 +106,26 @@ def play(schedule: SavedSchedule) -> Iterator[tuple[Move, str]]:
     replay = _Replay(schedule.bound, setting_of(scenario, schedule.bound))
     last = len(schedule.steps)
     for number, (step, fault) in enumerate(replay.play(schedule.steps), 1):
-        dead = number == last and schedule.kind == "liveness" and replay.is_dead()
-        yield step, f"{schedule.check}: {schedule.detail}" if dead else fault
+        is_deadlocked = number == last and schedule.kind == "liveness" and replay.is_dead()
+        yield step, f"{schedule.check}: {schedule.detail}" if is_deadlocked else fault
 
 
 class _Replay:
+    """Fresh replicas, to which the steps of a schedule are applied."""
+
     def __init__(self, bound: Bound, setting: Setting) -> None:
         self._bound = bound
         self._labels = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
         self._hosts = {name: ReplicaHost(bound, setting, name) for name in bound.honest}
         self._known: dict[tuple[str, str], Message] = {}
+        """The messages that can be delivered, by (receiver, description)."""
         for message in byzantine_messages(bound, setting):
             for name in bound.honest:
                 self._known[name, description(self._labels.message(message))] = message
         self._collect()
 
     def _collect(self) -> None:
+        """Make the messages that the replicas have just sent deliverable."""
         for host in self._hosts.values():
             for message, to in host.sent:
                 label = description(self._labels.message(message))
@@ -158,12 +164,13 @@ class _Replay:
         host.receive(message)
 
     def _fault(self) -> str:
+        """Describe the first safety violation in the present state; "" if there is none."""
         hosts = list(self._hosts.values())
         for place, host in enumerate(hosts):
             if host.fault:
                 return host.fault
             for other in hosts[:place]:
-                if found := clash(host.facts, other.facts):
-                    check, what = found
+                if violation := clash(host.facts, other.facts):
+                    check, what = violation
                     return f"{check}: {what}: {other.name} and {host.name}"
         return ""

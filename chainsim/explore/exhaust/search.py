@@ -1,9 +1,14 @@
-"""Breadth-first search over global states, checking each for safety and deadlock.
+"""The model checker's breadth-first search, which checks every global state for safety and
+deadlock.
 
-Honest replicas that lead no view within the bound are interchangeable. Without ``--plain``, votes
-for one digest are delivered together once they form a quorum, since fewer trigger no action.
-Likewise, a VIEW-CHANGE is delivered only when it triggers an action, or with the NEW-VIEW that
-names it. Tests compare this with the plain search in view 0, with and without an equivocator.
+A *global state* is a tuple with one ``Local`` (the state of a single replica) for each honest
+replica. Honest replicas that lead no view within the bound are interchangeable, so states that
+differ only by their names count as one.
+
+Without ``--plain``, votes for one digest are delivered together once they form a quorum, since
+fewer trigger no action. Likewise, a VIEW-CHANGE is delivered only when it triggers an action, or
+with the NEW-VIEW that names it. Tests compare this with the plain search in view 0, with and
+without an equivocator.
 """
 
 from __future__ import annotations
@@ -77,10 +82,13 @@ class Search:
         self.actors: Final = Actors(bound, setting)
         self._locals: Final = self.actors.locals
         self._seen: Final[set[int]] = set()
+        """The canonical keys of the global states so far; see ``_forms``."""
         self._states: Final[list[int]] = []
         """Global states in discovery order, each packed into one integer."""
         self._parents: Final[list[int]] = []
+        """For each of ``_states``, the index of the state that led to it; -1 for the first."""
         self._clashes: Final[dict[tuple[int, int], tuple[str, str] | None]] = {}
+        """Caches ``clash`` by the numbers of two replicas' ``Facts``."""
         self._explored = self._transitions = self._depth = 0
         self._wall_ns = wall_clock.now_ns()
 
@@ -95,15 +103,15 @@ class Search:
         ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
         try:
             self._add(self.actors.start, min(_forms(self.actors.start)), -1)
-            found = self._violation(self.actors.start, 0, 0)
-            level_ends = 1
-            while found is None and self._explored < len(self._states):
+            violation = self._violation(self.actors.start, 0, 0)
+            level_ends = 1  # the index of the first state of the next depth
+            while violation is None and self._explored < len(self._states):
                 if self._explored == level_ends:
                     self._depth += 1
                     level_ends = len(self._states)
-                found = self._expand(self._explored)
+                violation = self._expand(self._explored)
                 self._explored += 1
-                if found is None and self._explored % LOOK_EVERY == 0:
+                if violation is None and self._explored % LOOK_EVERY == 0:
                     if tell is not None:
                         tell(self._coverage(None))
                     if memory_bytes is not None and peak_memory() > memory_bytes:
@@ -112,19 +120,21 @@ class Search:
                         return self._coverage(Stop.TIME)
         except KeyboardInterrupt:
             return self._coverage(Stop.INTERRUPTED)
-        if found is not None:
-            return self._coverage(Stop.VIOLATION, found)
+        if violation is not None:
+            return self._coverage(Stop.VIOLATION, violation)
         self._depth += 1
         return self._coverage(Stop.COMPLETE)
 
     # -- states -------------------------------------------------------------------------------
 
     def _expand(self, at: int) -> Counterexample | None:
+        """Add the new successors of the state with index ``at``; return the first violation."""
         state = self._unpacked(self._states[at])
         forms = _forms(state)
         stuck = True
         moves = self.actors.moves
         for place, local in enumerate(state):
+            # A key is a sum over the replicas, so a successor's key needs only one term replaced.
             others = list(map(sub, forms, local.forms))
             for after in moves(local, self._arriving(state, place)):
                 stuck = False
@@ -134,8 +144,8 @@ class Search:
                     continue
                 reached = (*state[:place], after, *state[place + 1 :])
                 self._add(reached, key, at)
-                if found := self._violation(reached, place, len(self._states) - 1):
-                    return found
+                if violation := self._violation(reached, place, len(self._states) - 1):
+                    return violation
         facts = self.actors.facts
         if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
             what = "deadlock: work remains, but no step is possible"
@@ -156,11 +166,11 @@ class Search:
         self._parents.append(parent)
 
     def _unpacked(self, packed: int) -> tuple[Local, ...]:
-        found = []
+        replicas = []
         for _ in self.bound.honest:
-            found.append(self._locals[packed & (1 << WIDTH) - 1])
+            replicas.append(self._locals[packed & (1 << WIDTH) - 1])
             packed >>= WIDTH
-        return tuple(reversed(found))
+        return tuple(reversed(replicas))
 
     # Invariants
 
@@ -174,8 +184,8 @@ class Search:
                 key = (mine.facts, other.facts)
                 if key not in self._clashes:
                     self._clashes[key] = clash(*(self.actors.facts[number] for number in key))
-                if found := self._clashes[key]:
-                    check, what = found
+                if conflict := self._clashes[key]:
+                    check, what = conflict
                     what += f": {self._name(mine)} and {self._name(other)}"
                     return Counterexample(check, "safety", what, self._path_to(at))
         return None
@@ -186,6 +196,7 @@ class Search:
     # Results
 
     def _path_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
+        """The steps from the first state to the one with index ``at``, as (replica, events)."""
         path = []
         while self._parents[at] >= 0:
             before = self._unpacked(self._states[self._parents[at]])
@@ -226,11 +237,13 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> 
 
 
 def _forms(state: tuple[Local, ...]) -> list[int]:
-    """Return a state's key under each renaming of replicas; the smallest is canonical."""
+    """Return a state's key under each renaming of the replicas. Each key is the sum of the
+    replicas' own ``forms``, and the smallest one is canonical."""
     return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 
 def _packed(numbers: Iterable[int]) -> int:
+    """Pack the numbers of the replicas' states into one integer, with ``WIDTH`` bits for each."""
     packed = 0
     for number in numbers:
         packed = packed << WIDTH | number

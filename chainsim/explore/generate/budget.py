@@ -1,15 +1,18 @@
-"""The fault budget that drawn faults share with a base scenario's own faults.
+"""Keeps randomly drawn faults within what a correct protocol must survive: the *fault budget*.
 
-Three invariants must hold in every validator set that a run can reach:
+A search adds its faults to a *base* scenario, which may have faults of its own. With both together,
+three invariants must hold in every validator set that a run can reach:
 
-- at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound)
-  or forget their votes in a restart, or diverge;
+- at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound) or
+  forget their votes in a restart, or diverge (compute a wrong state);
 - the validators that are neither Byzantine nor permanently unavailable form a quorum;
-- one of those validators may lead, which is in doubt only under ``consensus.leaders``.
+- one of those validators may lead, which is in doubt only if ``consensus.leaders`` lists the
+  leaders.
 
-Drawn faults change the timing of a run, so the count is for the worst case: ``primary`` and
-``random:N`` select validators that no other fault hits, and any membership change may be delayed
-or refused. If the base alone fails this count, drawn faults must not add to it.
+Drawn faults change the timing of a run, so the count is for the worst case. A fault names its
+targets by *selectors*, of which ``primary`` and ``random:N`` are resolved only during the run; they
+are assumed to select validators that no other fault hits. Any membership change may be delayed or
+refused. If the base alone fails this count, drawn faults must not add to it.
 
 If the scenario alone may lose its quorum or all its leaders, only safety is judged.
 """
@@ -64,13 +67,14 @@ class Usage:
         self._voters = self._members | self.joining
         self.leaving = {node for change, node, _ in changes if change == "remove"} & self._voters
         self.unresolved: set[str] = set()
-        """Placeholders for validators that are selected during the run."""
+        """Placeholders, such as "?0", for validators that are selected during the run."""
         self.byzantine = set(clocks_apart(scenario)) & self._voters
         self.faulty = set(self.byzantine)
         """Validators that are Byzantine or permanently unavailable."""
         self.causes: list[Fault] = []
         """The faults that make validators faulty."""
         for fault in scenario.faults:
+            # A foreseen fault is a clock error that ``clocks_apart`` has counted already.
             if (fault.makes_hostile() and not is_foreseen(fault)) or isinstance(fault, Diverge):
                 hit = self._resolve(fault.selectors(), fault)
                 self.byzantine |= hit
@@ -140,18 +144,20 @@ class Usage:
 
     def _resolve(self, selectors: Iterable[str], fault: Fault) -> set[str]:
         """Return the validators that a fault targets; placeholders for those chosen at run time."""
-        found: set[str] = set()
+        targets: set[str] = set()
         for selector in selectors:
             named = self._voters if selector == EVERYBODY else selected(self._scenario, selector)
             if named is not None:
-                found |= self._voters.intersection(named)
+                targets |= self._voters.intersection(named)
                 continue
+            # The selector is "primary", "random:N" or "random:f", and may select anew at each
+            # repetition.
             size = selector.partition(":")[2] or "1"
             count = max_faulty(len(self._voters), self._model) if size == "f" else int(size)
             count *= sum(1 for _ in windows(fault, self._scenario.duration))
-            found |= {f"?{len(self.unresolved) + k}" for k in range(count)}
-            self.unresolved |= found - self._voters
-        return found
+            targets |= {f"?{len(self.unresolved) + k}" for k in range(count)}
+            self.unresolved |= targets - self._voters
+        return targets
 
     def _unavailable(self, fault: Fault) -> set[str]:
         """Return the validators that a fault may stop or disconnect permanently."""
@@ -160,10 +166,12 @@ class Usage:
         if isinstance(fault, NodeFault):
             return self._resolve(fault.selectors(), fault) - self._restarted(fault)
         if isinstance(fault, Partition):
+            # At best the largest group goes on, with the nodes that bridge the groups.
             groups = [self._resolve(group, fault) for group in fault.groups]
             named, bridge = set().union(*groups), self._resolve(fault.bridge, fault)
             groups.append(self._voters - named)
             return min(((self._voters | named) - group - bridge for group in groups), key=len)
+        # A fault of links disables the side with fewer validators.
         if isinstance(fault, LineFault):
             sides = fault.sources(), fault.targets() or (EVERYBODY,)
             ends = (self._resolve(side, fault) for side in sides)
@@ -193,7 +201,7 @@ def _is_permanent_outage(fault: Fault) -> bool:
 
 
 def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
-    """Yield (change, node, time) for each fault, verb or scripted step that may change a seat."""
+    """Yield (change, node, time) for everything in a scenario that may change the validator set."""
     _, changes = planned_register(scenario)
     for workload in scenario.workload:
         if isinstance(workload, Script):
@@ -210,10 +218,10 @@ def explorable(base: Scenario) -> Scenario:
     """Return the scenario, dropping its liveness expectation if some seeds may have to stall."""
     if not base.faults or base.expect.liveness != "recovers":
         return base
-    own = Usage(base)
-    if not own.keeps_progress and any(
+    usage = Usage(base)
+    if not usage.keeps_progress and any(
         fault.when or any(name.startswith("random:") for name in fault.selectors())
-        for fault in own.causes
+        for fault in usage.causes
     ):
         return replace(base, expect=replace(base.expect, liveness="ignore", within=None))
     return base
@@ -245,6 +253,7 @@ class Budget:
                 self.earliest_us = max(self.earliest_us, fault.at + 1)
             # Membership changes are requests too, and need a working client.
             if own.strands(fault, (*clients, *operators)):
+                # LASTING are the kinds of fault that change the validator set or a key.
                 self._excluded |= LASTING
             # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
             if fault.kind in CLOCK_FAULTS and not is_foreseen(fault):
@@ -271,6 +280,8 @@ class Budget:
         own, total = self._own, Usage(scenario)
         if any(map(total.revives, drawn)):
             return False
+        # A base that is over the budget by itself is accepted, if the drawn faults make it no
+        # worse.
         same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
         safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)
         live = total.keeps_progress or (same_set and total.faulty <= own.faulty)

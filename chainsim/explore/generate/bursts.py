@@ -1,9 +1,11 @@
-"""Places the drawn faults of a long scenario around one burst of its traffic.
+"""Places the random faults of a long scenario around one burst of its traffic.
 
-A scenario in real days is idle nearly all the time. A fault at a random moment would hit nothing,
-and one that lasts could prevent skipping the nights. So each seed picks a burst, draws faults as
-for a short scenario whose traffic is that burst, and moves them there. Most seeds end soon after
-that burst; see ``early_end``.
+A scenario that lasts for days is idle nearly all the time, and the simulator skips idle time. A
+fault at a random moment would hit nothing, and one that lasts could prevent that skipping. So each
+seed picks a burst, draws faults as for a short scenario whose traffic is that burst, and moves them
+there. Most seeds end soon after that burst; see ``early_end``.
+
+A *moment* is a time at which something is planned. Lengths are counted in the protocol's time-outs.
 """
 
 from __future__ import annotations
@@ -37,10 +39,11 @@ when it is saved to a file. Raises ``CantDraw``."""
 RADIUS: Final = 4
 """A burst consists of the moments within this many time-outs of the chosen one."""
 AFTERMATH: Final = STEADY + 16
-"""The time-outs for which Byzantine validators outlast a burst, and thus any added traffic."""
+"""The number of time-outs for which a validator stays Byzantine after a burst. That outlasts any
+background traffic that is added (``STEADY``)."""
 HORIZON: Final = 256
-"""Generators count times within this many time-outs from the burst. Later ones are times of the
-run, such as the end of all traffic."""
+"""A drawn time below this many time-outs counts from the start of the burst. A later one, such as
+the end of all traffic, already counts from the start of the run."""
 
 
 class Burst(NamedTuple):
@@ -56,6 +59,7 @@ class Burst(NamedTuple):
 
     def fault(self, fault: Fault) -> Fault:
         """Move a timed fault to the burst, and give a permanently Byzantine validator an end."""
+        # A fault stays if an event triggers it, or if its time is its end, as for a late start.
         if fault.when or fault.ENDS_THEN:
             return fault
         at_us = self.moved(fault.at or 0)
@@ -66,7 +70,7 @@ class Burst(NamedTuple):
     def workload(self, added: Workload, end_us: int) -> Workload:
         """Move the traffic that a generator added to the burst; it stops by ``end_us``."""
         if isinstance(added, Script):
-            steps = (replace(it, at=min(end_us, self.moved(it.at))) for it in added.steps)
+            steps = (replace(step, at=min(end_us, self.moved(step.at))) for step in added.steps)
             return replace(added, steps=tuple(steps))
         assert isinstance(added, Transfers | Requests)
         start_us = self.moved(added.start)
@@ -82,13 +86,20 @@ def around_traffic(generate: Generator) -> Generator:
             return generate(base, model, seed)
         base, burst = _with_burst(replace(base, seed=seed), model)
         drawn = generate(base, replace(model, faults_before=burst.length_us), seed)
-        faults, workloads = len(base.faults), len(base.workload)
-        if drawn.workload[:workloads] != base.workload:  # it is a short run with its own traffic
+        own_faults, own_workloads = len(base.faults), len(base.workload)
+        if (
+            drawn.workload[:own_workloads] != base.workload
+        ):  # it is a short run with its own traffic
             return drawn
-        quiet = replace(drawn, faults=drawn.faults[:faults], workload=drawn.workload[:workloads])
-        added = (burst.workload(it, base.duration) for it in drawn.workload[workloads:])
+        # Take off what the generator added, and put it back at the time of the burst.
+        quiet = replace(
+            drawn, faults=drawn.faults[:own_faults], workload=drawn.workload[:own_workloads]
+        )
+        added = (
+            burst.workload(workload, base.duration) for workload in drawn.workload[own_workloads:]
+        )
         busier = replace(quiet, workload=(*quiet.workload, *added))
-        moved = [burst.fault(it) for it in drawn.faults[faults:]]
+        moved = [burst.fault(fault) for fault in drawn.faults[own_faults:]]
         return with_faults(quiet if problems(busier) else busier, moved)
 
     return generate_in_burst
@@ -105,8 +116,10 @@ def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]
     short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
     if short is not scenario:  # its random arrivals have other times
         moments_us = moments_of(short, plan_of(short), model)
-        chosen_us = max((it for it in moments_us if it <= chosen_us), default=moments_us[0])
-    near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
+        chosen_us = max(
+            (at_us for at_us in moments_us if at_us <= chosen_us), default=moments_us[0]
+        )
+    near_us = [at_us for at_us in moments_us if abs(at_us - chosen_us) <= RADIUS * timeout_us]
     start_us = max(0, near_us[0] - timeout_us // 4)
     return short, Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
 
@@ -114,9 +127,9 @@ def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]
 def moments_of(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
     """The times at which a transaction is planned, or one of the scenario's own faults begins or
     ends, as far as the model allows faults then."""
-    times_us = {it.at_us for it in plan}
+    times_us = {submission.at_us for submission in plan}
     for fault in scenario.faults:
         for window in () if fault.when else windows(fault, scenario.duration):
             times_us |= {window.from_us, window.until_us or window.from_us}
     limit_us = min(model.faults_before or scenario.duration, scenario.duration)
-    return sorted(it for it in times_us if it < limit_us) or [0]
+    return sorted(at_us for at_us in times_us if at_us < limit_us) or [0]

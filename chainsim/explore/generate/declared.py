@@ -1,4 +1,10 @@
-"""Limits generated faults to those that a protocol declares it can tolerate."""
+"""Limits the random faults of a search to those that a protocol declares it can tolerate.
+
+The *fault model* lists the kinds of fault that the user allows; an empty list allows all. A
+protocol is *opaque* if the simulator can't read its messages. Of the imported groups of kinds,
+``LASTING`` change the validator set or a key, ``COSTLY`` make a validator count as Byzantine,
+``ATTACKS`` come from a malicious client, and ``NEED_CRASH`` are faults of disks.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +28,13 @@ from scenarios.schema import Scenario
 def excluded_kinds(protocol: Declaration) -> dict[str, str]:
     """Map each fault kind that is never drawn for the protocol to the reason."""
     excluded: dict[str, str] = {}
-    picking = [kind for kind, fault in FAULTS.items() if fault.PICKS_MESSAGES]
+    by_message_type = [kind for kind, fault in FAULTS.items() if fault.PICKS_MESSAGES]
     if protocol.links == "ordered":
-        excluded |= dict.fromkeys(picking, "its links are ordered")
+        excluded |= dict.fromkeys(by_message_type, "its links are ordered")
     if protocol.membership is False:
         excluded |= dict.fromkeys(LASTING, "its validator set is fixed")
     if protocol.opaque:
-        excluded |= dict.fromkeys((*picking, *LASTING), "its messages are opaque")
+        excluded |= dict.fromkeys((*by_message_type, *LASTING), "its messages are opaque")
     if protocol.fault_model == "crash" or protocol.resilience:
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")
     if protocol.fault_model == "crash":
@@ -45,8 +51,12 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
 
 
 def named_anyway(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
-    """The excluded kinds that are drawn if the user names them. A timed ``mangle`` can't name the
-    kinds of an author's messages, and so is left to other strategies unless it is asked for."""
+    """The excluded kinds that are still drawn if the user names them.
+
+    That is only ``mangle`` (tampering with selected messages), for a user's protocol that sends
+    opaque packets. A fault that is drawn before the run can't name the kinds of those packets, so
+    by default it is left to other strategies.
+    """
     is_possible = Packet in protocol.others and protocol.links != "ordered"
     return ("mangle",) if is_possible and "mangle" in model.kinds else ()
 
@@ -58,8 +68,9 @@ def excluded_in(base: Scenario) -> dict[str, str]:
 
 
 def swept(base: Scenario, model: FaultModel) -> Declaration:
-    """The declaration that a sweep follows. A protocol that merely seems to have a fixed validator
-    set still gets the fault kinds that the user names."""
+    """The protocol's declaration as a search applies it: without membership changes, if the
+    protocol seems not to support them. If the user names the fault kinds, that guess is not
+    applied."""
     protocol = declared(base)
     if protocol.opaque or model.kinds or not has_fixed_set(base):
         return protocol
@@ -71,7 +82,9 @@ def admitted(model: FaultModel, protocol: Declaration) -> FaultModel:
     excluded = set(excluded_kinds(protocol)).difference(named_anyway(model, protocol))
     if not excluded:
         return model
-    kinds = tuple(it for it in (*drawn_kinds(model), *rare_kinds(model)) if it not in excluded)
+    kinds = tuple(
+        kind for kind in (*drawn_kinds(model), *rare_kinds(model)) if kind not in excluded
+    )
     if not kinds:
         raise CantDraw(f"the protocol admits none of the fault kinds {', '.join(model.kinds)}")
     behaviours = possible(behaviours_of(model), protocol)

@@ -1,4 +1,4 @@
-"""Draws the delays of disk and network, relative to the protocol's own time scales.
+"""Draws the delays of disk and network for a random search, relative to the protocol's time-outs.
 
 Which events can overtake one another depends on ratios: of an fsync to a message, and of a message
 to a time-out. Fixed delays would leave most of these orders untried.
@@ -26,8 +26,8 @@ def with_relative_fsync(scenario: Scenario, model: FaultModel) -> Scenario:
     """In half of the seeds, let an fsync take 1/8 to 8 round trips. A scenario keeps its disk if it
     lists ``explore.fsyncs`` or expects a latency."""
     stream = Stream(scenario.seed, "explore/fsync")
-    is_open = model.fsyncs == FaultModel().fsyncs and scenario.expect.within is None
-    if not is_open or stream.chance(PPM // 2):
+    may_change = model.fsyncs == FaultModel().fsyncs and scenario.expect.within is None
+    if not may_change or stream.chance(PPM // 2):
         return scenario
     cities = {validator.city for validator in scenario.validators}
     trip_us = 2 * latency.model_of(scenario.network.latency).longest_us(cities, 0)
@@ -50,12 +50,14 @@ def slowed(scenario: Scenario, chance_ppm: int) -> Scenario:
     if not stream.chance(chance_ppm):
         return scenario
     high_us = cast_of(scenario).timeout_us * stream.pick(SLOWNESS) // 2
-    status_us = max(scenario.consensus.status_interval, 5 * high_us)  # else the answers overlap
+    # Validators poll each other with STATUS messages. With a shorter interval, the answers overlap.
+    status_us = max(scenario.consensus.status_interval, 5 * high_us)
     consensus = replace(scenario.consensus, status_interval=status_us)
     return _with_latency(replace(scenario, consensus=consensus), high_us * 3 // 4, high_us)
 
 
 def _longest_step_us(scenario: Scenario) -> int:
+    """The longest delay that may be drawn for one message or fsync on a fast network."""
     consensus = scenario.consensus
     return min(consensus.request_timeout, consensus.view_change_timeout) // STEPS_PER_TIMEOUT
 
@@ -63,7 +65,8 @@ def _longest_step_us(scenario: Scenario) -> int:
 def _with_latency(scenario: Scenario, low_us: int, high_us: int) -> Scenario:
     network = replace(scenario.network, latency=UniformLatency(low=low_us, high=high_us))
     consensus = scenario.consensus
-    # The loader refuses a shorter interval, so a failing run could not be saved.
+    # The loader refuses a status interval of up to two round trips, and a failing run with one
+    # could not be saved.
     round_trip_us = 2 * high_us * (PPM + network.jitter) // PPM
     if consensus.status_interval <= 2 * round_trip_us:
         consensus = replace(consensus, status_interval=3 * round_trip_us)

@@ -1,9 +1,7 @@
-"""Cuts a long scenario short, so that a seed doesn't simulate calm months after its last fault.
+"""Cuts a long scenario short, so that a search doesn't simulate calm months after its last fault.
 
 The result is an ordinary valid scenario with a shorter duration and fewer transactions. So a saved
 failure reproduces by itself, and the checks judge it like any other run.
-
-One seed in eleven runs to the end, where late damage may show.
 """
 
 from __future__ import annotations
@@ -23,8 +21,8 @@ from scenarios.workload.script import Script
 from scenarios.workload.steady import Steady
 
 COMPLETE_EVERY: Final = 11
-"""One seed in this many runs to the end, where late damage may show. The number is prime, so that
-these seeds keep in step with no strategy's turn."""
+"""One seed in this many runs to the end, where late damage may show. Strategies take turns by the
+seed's number, so a prime keeps the complete runs from always falling to the same strategy."""
 LATER_MOMENTS: Final = 5
 """The number of moments with planned transactions that the network must serve after the faults."""
 
@@ -44,12 +42,16 @@ def ended_early(
     for fault in scenario.faults:
         for window in windows(fault, scenario.duration):
             calm_us = max(calm_us, window.until_us or window.from_us)
-    later_us = sorted({it.at_us for it in plan if it.at_us > calm_us})
-    first_us = {it.workload: it.at_us for it in reversed(plan)}
+    later_us = sorted({step.at_us for step in plan if step.at_us > calm_us})
+    first_us = {step.workload: step.at_us for step in reversed(plan)}  # by the workload's index
+    # Try ever later ends, until one gives a valid scenario.
     count = LATER_MOMENTS
     while count < len(later_us) and (end_us := later_us[count - 1] + margin_us) < scenario.duration:
-        begun = (it for n, it in enumerate(scenario.workload) if first_us.get(n, 0) < end_us)
-        workload = tuple(_cut(it, end_us) for it in begun)
+        workload = tuple(
+            _cut(original, end_us)
+            for index, original in enumerate(scenario.workload)
+            if first_us.get(index, 0) < end_us
+        )
         short = replace(with_general_expectations(scenario), duration=end_us, workload=workload)
         if not problems(short):
             return short
@@ -58,12 +60,12 @@ def ended_early(
 
 
 def _cut(workload: Workload, end_us: int) -> Workload:
-    """The workload without its part after ``end_us``. Other kinds end with the run by themselves,
-    or can't be cut."""
+    """The workload without its part after ``end_us``. The kinds of workload that are not handled
+    here end with the run by themselves, or can't be cut."""
     if isinstance(workload, Steady):
         return replace(workload, stop=min(workload.stop, end_us))
     if isinstance(workload, Script):
-        return replace(workload, steps=tuple(it for it in workload.steps if it.at < end_us))
+        return replace(workload, steps=tuple(step for step in workload.steps if step.at < end_us))
     if isinstance(workload, Log):
         return replace(workload, outside="skip")
     return workload

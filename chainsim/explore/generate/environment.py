@@ -1,4 +1,10 @@
-"""Steps shared by all strategies: drawing size, disk, network and traffic, and adding faults."""
+"""The steps that all search strategies share: drawing size, disk, network and traffic, and adding
+faults.
+
+Each step takes a scenario and returns a changed copy. The *base* is the scenario that the user
+gave, and the *fault model* (``model``) says what may be drawn. The *fault budget* keeps the faults
+within what a correct protocol must survive. Probabilities are in parts per million.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +43,8 @@ from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 
 STEADY: Final = 32
-"""Duration of steady traffic after the fault window, in time-outs. It exceeds a client's progress
-bound even if one primary is Byzantine."""
+"""The duration of steady traffic after the last fault may begin, in time-outs. It exceeds the
+deadline that the liveness check sets for a request, even if one primary is Byzantine."""
 LATENCIES: Final = 8
 """The number of message latencies that a time-out must cover for a view to succeed."""
 POLICIES: Final[dict[Policy, tuple[object, ...]]] = {
@@ -67,14 +73,16 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     changes: dict[str, object] = {"seed": seed}
     if model.sizes and not size_problem(base, n := stream.pick(model.sizes)):
         base = resized(base, n)
-    if base.faults and Budget(base).earliest_us:  # slower disks or links would act before then
+    # If the base's own faults must take effect first, slower disks or links might prevent that.
+    if base.faults and Budget(base).earliest_us:
         return msgspec.structs.replace(base, seed=seed)
     if model.fsyncs:
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
     scenario = with_relative_fsync(msgspec.structs.replace(base, **changes), model)
     scenario = with_drawn_policies(scenario)
-    # The scenario's own faults and time limit were chosen for the leaders that it has, and its own
-    # rules of QBFT may be those of Besu, which has no such list.
+    # Leaders are drawn only for a base with an [explore] table. Its own faults and time limit were
+    # chosen for the leaders that it has. Its own options of QBFT may imitate the Besu client, which
+    # has no list of leaders.
     if table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
         scenario = with_drawn_leaders(scenario)
     return with_small_limits(slowed(scenario, model.slow_network), model)
@@ -86,7 +94,9 @@ def with_drawn_policies(scenario: Scenario) -> Scenario:
         return scenario
     stream, genesis = Stream(scenario.seed, "explore/policies"), scenario.genesis
     assert isinstance(genesis, GenesisSpec)
-    drawn: dict[str, object] = {it: stream.pick(POLICIES[it]) for it in scenario.explore.policies}
+    drawn: dict[str, object] = {
+        name: stream.pick(POLICIES[name]) for name in scenario.explore.policies
+    }
     policies = msgspec.structs.replace(genesis.policies, **drawn)
     return msgspec.structs.replace(
         scenario, genesis=msgspec.structs.replace(genesis, policies=policies)
@@ -95,15 +105,15 @@ def with_drawn_policies(scenario: Scenario) -> Scenario:
 
 def with_general_expectations(base: Scenario) -> Scenario:
     """The scenario without expectations of particular results, such as balances."""
-    own = base.expect
-    kept = Expect(
-        safety=own.safety,
-        liveness=own.liveness,
-        within=own.within,
-        refusals=own.refusals,
-        checks=own.checks,
+    stated = base.expect
+    general = Expect(
+        safety=stated.safety,
+        liveness=stated.liveness,
+        within=stated.within,
+        refusals=stated.refusals,
+        checks=stated.checks,
     )
-    return msgspec.structs.replace(base, expect=kept)
+    return msgspec.structs.replace(base, expect=general)
 
 
 def size_problem(base: Scenario, n: int) -> str:
@@ -123,8 +133,9 @@ def size_problem(base: Scenario, n: int) -> str:
 def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
     """With probability ``model.steady_traffic``, add regular transfers until long after the faults.
 
-    Unless that probability is zero, they are always added with a censor, which hides behind other
-    clients' requests, and on a slow network, where they test that time-outs stay long enough.
+    Unless that probability is zero, they are always added in two cases. A primary that censors one
+    client can hide behind the other clients' requests. On a slow network, the transfers test that
+    time-outs stay long enough.
     """
     stream = Stream(scenario.seed, "explore/steady")
     cast = cast_of(scenario)
@@ -139,6 +150,7 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
         scenario, others = _with_one_ignored(scenario, stream)
     begin_us = last_beginning_us(cast, model)
     timeout_us = max(cast.timeout_us, LATENCIES * high_us)
+    # Rates are per hour: this is three requests in two time-outs.
     rate, start = HOUR_US * 3 // (2 * timeout_us), begin_us // 2
     stop = min(scenario.duration, begin_us + STEADY * timeout_us)
     steady = (
@@ -161,7 +173,9 @@ def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tup
     owners = {
         account.id: account.owner
         for account in spec.accounts
-        if any(parse_amount(held).asset == home_currency(spec) for held in account.balance or ())
+        if any(
+            parse_amount(amount).asset == home_currency(spec) for amount in account.balance or ()
+        )
     }
     if not has_assets(scenario):
         owners = {id_: id_ for id_ in plain_clients(scenario)}
@@ -197,6 +211,7 @@ def with_faults(
 
     if budget.allows(scenario := extended(faults)):
         return scenario
+    # Together they exceed the budget, so add them one by one.
     kept: list[Fault] = []
     scenario = base
     for fault in faults:
@@ -207,6 +222,7 @@ def with_faults(
 
 
 def _postponed(fault: Fault, earliest_us: int) -> Fault:
+    """Shift a timed fault by ``earliest_us`` if it would begin before that time."""
     if fault.when or (fault.at or 0) >= earliest_us:
         return fault
     until_us = fault.until and fault.until + earliest_us

@@ -1,4 +1,9 @@
-"""Tells whether a protocol follows changes of the validator set and serves observers."""
+"""Tells whether a protocol follows changes of the validator set and serves observers.
+
+A search draws membership changes and observers only for such a protocol. A user's protocol need not
+declare this. It is then inferred from whether its replica has ``states_since``, the method that
+proves past validator sets to other nodes.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +22,13 @@ from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 
 DEPTH: Final = 5
-"""The most references that may lead from a wrapper to the replica inside it."""
+"""The maximum number of references that are followed from a wrapper to the replica inside it."""
 OUTSIDE: Final = (type, ModuleType, FunctionType, Environment, Validator)
-"""The kinds of object whose references lead away from the replica."""
+"""The types of object whose references are not followed, because they lead away from the
+replica."""
 
 _inferred: Final[dict[str, bool]] = {}
+"""Caches the inferred answer of ``has_fixed_set`` by the protocol's name."""
 
 
 def has_fixed_set(base: Scenario) -> bool:
@@ -47,6 +54,7 @@ def _proves_committees(base: Scenario) -> bool:
         return True
     if hasattr(level[0], "states_since"):
         return True
+    # Search breadth-first through the objects that the replica refers to.
     for _ in range(DEPTH + 1):
         if any(hasattr(type(part), "states_since") for part in level):
             return True

@@ -1,4 +1,7 @@
-"""Draws ``consensus.leaders``, and keeps a scenario's own list valid when a sweep drops nodes."""
+"""Draws ``consensus.leaders``, the list of the validators that may lead, for a random search.
+
+It also keeps a scenario's own list valid when the search drops nodes.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +25,12 @@ def with_drawn_leaders(scenario: Scenario) -> Scenario:
     """In some seeds, let only some validators lead, in a random order."""
     stream, consensus = Stream(scenario.seed, "explore/leaders"), scenario.consensus
     ids = [validator.id for validator in scenario.validators]
-    # A variant or a user's check may compute the leader itself. That is correct without a list.
+    # A user's protocol or check may compute the leader itself, which is correct only without a
+    # list.
     has_own_code = consensus.protocol not in ("pbft", "qbft") or scenario.expect.checks
     if has_own_code or consensus.leaders or len(ids) < 2 or not stream.chance(LIST_CHANCE):
         return scenario
-    # With more than f leaders, any of them may be Byzantine, so the other draws stay in the budget.
+    # With more than f leaders, one stays honest whichever validators other draws make Byzantine.
     count = stream.between(max_faulty(len(ids), declared(scenario).fault_bound) + 1, len(ids) - 1)
     return with_leaders(scenario, tuple(stream.sample(ids, count)))
 

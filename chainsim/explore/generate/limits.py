@@ -1,7 +1,9 @@
-"""Draws small pools, caches, buffers and windows, so that short runs reach their edges.
+"""Draws small pools, caches, buffers and windows for a random search, so that short runs fill them.
 
-This is FoundationDB's BUGGIFY for settings. Each value is at least the minimum at which
-``consensus.parameters.Limits`` promises liveness, so every check still applies.
+The idea is that of BUGGIFY in FoundationDB's simulator. Each value is at least the minimum at which
+``consensus.parameters.Limits`` promises liveness, so every check still applies. The *progress
+bound* is the deadline that the liveness check sets, and a *piece* is one message's part of a state
+transfer.
 """
 
 from __future__ import annotations
@@ -31,7 +33,8 @@ CHANCE: Final = 350_000
 MARGINS: Final = (0, 0, 1, 2)
 """The amounts by which a drawn limit may exceed its minimum."""
 DRAWN_CLIENTS: Final = 2
-"""The clients that drawn faults may add: a Byzantine one, and the council's secretary."""
+"""The number of clients that drawn faults may add: a malicious one, and the one that submits
+changes of the validator set."""
 MAX_LOAD_TIMEOUTS: Final = 32
 """The longest load, in time-outs, that ends within the progress bound of a lagging node."""
 PIECE_BYTES_PER_ENTRY: Final = 16
@@ -50,14 +53,14 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
     if stream.chance(PPM // 2):
         rewrite_after = min(scenario.disk.rewrite_after, stream.pick((2, 4, 16)))
         scenario = replace(scenario, disk=replace(scenario.disk, rewrite_after=rewrite_after))
-    own = scenario.consensus.limits or ConsensusLimits()
-    least, drawn = minimums(scenario), dict[str, int]()
+    stated = scenario.consensus.limits or ConsensusLimits()
+    lowest, drawn = minimums(scenario), dict[str, int]()
     for name, default in asdict(DEFAULT_LIMITS).items():
-        if stream.chance(PPM // 2) and getattr(own, name) is None:
-            drawn[name] = min(default, least[name] + stream.pick(MARGINS))
+        if stream.chance(PPM // 2) and getattr(stated, name) is None:
+            drawn[name] = min(default, lowest[name] + stream.pick(MARGINS))
             if name == "pool_per_client":  # the minimums of later fields depend on it
-                least = minimums(_with_limits(scenario, replace(own, **drawn)))
-    return _with_limits(scenario, replace(own, **drawn))
+                lowest = minimums(_with_limits(scenario, replace(stated, **drawn)))
+    return _with_limits(scenario, replace(stated, **drawn))
 
 
 def may_shrink_windows(scenario: Scenario) -> bool:
@@ -80,19 +83,20 @@ def has_room(scenario: Scenario, model: FaultModel) -> bool:
 def slows_transfers(drawn: Scenario, base: Scenario) -> bool:
     """Whether the random settings of ``drawn`` make state transfers harder than in ``base``,
     through very frequent checkpoints or more round trips."""
-    own, before = drawn.consensus, base.consensus
-    limits = (settings_of(Parameters, it).limits for it in (own, before))
-    now, then = ((it.piece_bytes, it.pieces_per_source) for it in limits)
-    return now != then or own.checkpoint_interval < min(3, before.checkpoint_interval)
+    after, before = drawn.consensus, base.consensus
+    new, old = (settings_of(Parameters, consensus).limits for consensus in (after, before))
+    if (new.piece_bytes, new.pieces_per_source) != (old.piece_bytes, old.pieces_per_source):
+        return True
+    return after.checkpoint_interval < min(3, before.checkpoint_interval)
 
 
 def with_small_pieces(scenario: Scenario, model: FaultModel) -> Scenario:
     """Make state transfers use many small pieces, unless the scenario or model rules that out."""
-    own = scenario.consensus.limits or ConsensusLimits()
-    if model.small_limits == 0 or asdict(own)["piece_bytes"] is not None:
+    stated = scenario.consensus.limits or ConsensusLimits()
+    if model.small_limits == 0 or asdict(stated)["piece_bytes"] is not None:
         return scenario
     piece_bytes = min(DEFAULT_LIMITS.piece_bytes, minimums(scenario)["piece_bytes"])
-    return _with_limits(scenario, replace(own, piece_bytes=piece_bytes))
+    return _with_limits(scenario, replace(stated, piece_bytes=piece_bytes))
 
 
 def _with_limits(scenario: Scenario, limits: ConsensusLimits) -> Scenario:
@@ -105,7 +109,9 @@ def minimums(scenario: Scenario) -> dict[str, int]:
     requests = genesis.policies.request_window or Policies().request_window
     clients = len(genesis.parties) + len(investor_cities(scenario)) + DRAWN_CLIENTS
     total = clients * parameters.limits.pool_per_client
+    # One for each checkpoint within the window, and the stable ones that are kept.
     checkpoints = parameters.window // parameters.checkpoint_interval + STABLE_KEPT
+    # A limit that is not listed here may be as low as 1.
     return dict.fromkeys(asdict(DEFAULT_LIMITS), 1) | {
         **_transfer_minimums(scenario, len(genesis.accounts) + clients),
         "pool_per_client": requests,
@@ -127,7 +133,7 @@ def _transfer_minimums(scenario: Scenario, entries: int) -> dict[str, int]:
         is_bounded = isinstance(workload, Script | Transfers | Requests)
         if not is_bounded or not may_shrink_windows(scenario):
             names = "piece_bytes", "pieces_per_source", "backlog_kept"
-            return {it: getattr(DEFAULT_LIMITS, it) for it in names}
+            return {name: getattr(DEFAULT_LIMITS, name) for name in names}
     return {"piece_bytes": PIECE_BYTES_PER_ENTRY * entries, "pieces_per_source": 2}
 
 

@@ -1,4 +1,8 @@
-"""The fault model: the faults that may be generated, and the scenario facts needed for that.
+"""The *fault model*, which says what faults a search may draw, and the facts needed to draw them.
+
+A search starts from a *base* scenario, of which chainsim ships several. The model is the base's
+``[explore]`` table; its ``sizes`` are the numbers of validators to pick from, weighted by
+repetition. A protocol's own ``fault_model`` is something else: "crash" or "byzantine".
 
 Drawn faults end or leave an honest quorum with a leader, so every run must regain liveness.
 """
@@ -46,8 +50,8 @@ MODELS: Final[dict[str, FaultModel]] = {
 
 
 CRASH_SIZES: Final = (3, 3, 3, 4, 4, 4, 5, 5, 6, 7)
-"""The sizes of the shipped bases under the fault model ``crash``. Only an even size tells a
-majority from a half."""
+"""The sizes of the shipped bases for a protocol that tolerates only crashes. Even sizes are
+included, because only they expose a quorum of half instead of a majority."""
 PROTOCOL_SIZES: Final = (3, 3, 3, 3, 4, 4, 4, 4, 5, 6, 7)
 """The sizes of the shipped base ``explore-protocol``."""
 
@@ -60,37 +64,43 @@ def table_of(scenario: Scenario) -> FaultModel | None:
 
 
 def model_of(scenario: Scenario) -> FaultModel:
-    """Return the fault model that a scenario's ``[explore]`` table describes. The sizes of a
-    shipped base or of an unchanged copy of its table suit PBFT, as do slow networks copied from
-    one, and are adapted to other protocols."""
+    """Return the fault model that a scenario's ``[explore]`` table describes.
+
+    The sizes and slow networks of the shipped bases were chosen for PBFT. They are adapted to other
+    protocols, also if the user's table is an unchanged copy of a shipped one.
+    """
     model, protocol = table_of(scenario) or FaultModel(), declared(scenario)
-    shipped = next((it for it in MODELS.values() if it.sizes == model.sizes), FaultModel())
+    shipped = next((known for known in MODELS.values() if known.sizes == model.sizes), FaultModel())
     is_shipped = shipped in (model, MODELS.get(scenario.name))
     if protocol.fault_model == "crash" and model.sizes and is_shipped:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
+    # The protocol declares that it needs more validators for each fault than the optimum.
     if protocol.resilience and (is_shipped or model.sizes in (shipped.sizes, PROTOCOL_SIZES)):
         sizes = tuple(_equivalent(n, protocol.fault_bound) for n in model.sizes)
         model = msgspec.structs.replace(model, sizes=sizes)
     if protocol.opaque and model.slow_network == shipped.slow_network:
         model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
     if not has_assets(scenario):
+        # Prefer the sizes that tolerate at least one fault.
         tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_bound))
         model = msgspec.structs.replace(model, sizes=tolerant or model.sizes)
     return model
 
 
 def _equivalent(n: int, bound: FaultBound) -> int:
-    """The size that tolerates as many faults under ``bound`` as ``n`` does at best."""
+    """The number of validators with which a protocol with ``bound`` tolerates as many faults as an
+    optimal protocol does with ``n``."""
     optimal = FaultBound(bound.fault_model)
     f = max_faulty(n, optimal)
     return n + bound.fewest(f) - optimal.fewest(f) if f else n
 
 
 def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
-    """The sizes that releases up to 0.5.0 drew in place of ``sizes``; their journals have them."""
+    """The sizes that releases up to 0.5.0 drew in place of ``sizes``. The journals from which their
+    searches can be resumed record those."""
     if scenario.name == "explore-protocol" and sizes == model_of(scenario).sizes:
         return tuple(5 if size == 6 else size for size in sizes)
-    is_listed = sizes and any(it.sizes == sizes for it in MODELS.values())
+    is_listed = sizes and any(known.sizes == sizes for known in MODELS.values())
     return CRASH_SIZES if is_listed and declared(scenario).fault_model == "crash" else sizes
 
 
@@ -101,7 +111,7 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
 
 
 def drawn_as(way: Drawn, names: Iterable[str]) -> tuple[str, ...]:
-    """Keep the behaviours that sweeps draw in this way."""
+    """Keep the Byzantine behaviours that declare ``way`` as how often searches draw them."""
     return tuple(name for name in names if traits_of(name).SAMPLING.drawn is way)
 
 
@@ -173,22 +183,24 @@ def is_slow(scenario: Scenario) -> bool:
 def resized(scenario: Scenario, n: int) -> Scenario:
     """Return the scenario with ``n`` validators: drop the last, or add some in the same cities.
     Listed leaders are dropped only after all others."""
-    own = scenario.validators
-    if len(own) == n:
+    present = scenario.validators
+    if len(present) == n:
         return scenario
-    taken = {node.id for node in (*own, *scenario.observers)}
-    prefix, first = ("n", 1) if own[0].id == "n1" and not has_assets(scenario) else ("v", 0)
-    ids = (id_ for index in count(first + len(own)) if (id_ := f"{prefix}{index}") not in taken)
-    cities = scenario.cities or [validator.city for validator in own]
-    added = (Validator(id=next(ids), city=cities[k % len(cities)]) for k in range(len(own), n))
+    taken = {node.id for node in (*present, *scenario.observers)}
+    # New ids continue the scenario's pattern: n1, n2, ... or v0, v1, ...
+    prefix, first = ("n", 1) if present[0].id == "n1" and not has_assets(scenario) else ("v", 0)
+    ids = (id_ for index in count(first + len(present)) if (id_ := f"{prefix}{index}") not in taken)
+    cities = scenario.cities or [validator.city for validator in present]
+    added = (Validator(id=next(ids), city=cities[k % len(cities)]) for k in range(len(present), n))
     listed = listed_leaders(scenario)
-    kept = sorted(own, key=lambda validator: validator.id not in listed)[:n]
-    validators = (*(validator for validator in own if validator in kept), *added)
+    kept = sorted(present, key=lambda validator: validator.id not in listed)[:n]
+    validators = (*(validator for validator in present if validator in kept), *added)
     return without_lost_nodes(msgspec.structs.replace(scenario, validators=validators))
 
 
 def without_lost_nodes(scenario: Scenario) -> Scenario:
-    """Remove the nodes that a sweep has dropped from the entry nodes and the list of leaders."""
+    """Remove the nodes that a search has dropped from the clients' routes and the list of
+    leaders."""
     return without_lost_leaders(without_lost_entry_nodes(scenario))
 
 
@@ -202,6 +214,7 @@ def hostile_in(scenario: Scenario) -> tuple[str, ...]:
 
 
 def _busy_us(scenario: Scenario) -> int:
+    """The time of the last planned transaction; a quarter of the run if no workload states one."""
     ends = [0]
     for workload in scenario.workload:
         ends.append(getattr(workload, "stop", 0))

@@ -1,7 +1,9 @@
-"""Picks variants of QBFT's rules, caps on time-outs and signatures. Each is safe and live.
+"""Draws protocol options for a random search: variants of QBFT's rules, caps on time-outs, and real
+signatures. A correct protocol is safe and live under each of them.
 
 Some options matter only in a situation that other faults seldom create. Each of those comes with a
-fault that creates it, if the fault model and the budget allow that fault.
+fault that creates it, if the fault model and the limit on faulty validators allow that fault.
+``Draw`` holds the random stream, and ``draw.cast`` the validators and the length of a time-out.
 """
 
 from __future__ import annotations
@@ -34,7 +36,8 @@ CHANCE: Final = 300_000
 OPTION_CHANCE: Final = PPM // 3
 """Probability (ppm) that such a seed changes an option."""
 MAX_GOSSIPING: Final = 5
-"""The largest committee that relays messages, which multiplies a run's cost by its size."""
+"""The largest validator set that may relay messages; relaying multiplies a run's cost by the
+size."""
 MAX_EMPTY_TIMEOUTS: Final = 2_000
 """The longest run, in time-outs, that may get empty blocks, which prevent skipping idle time."""
 REAL_SIGNATURES_CHANCE: Final = 20_000
@@ -70,6 +73,7 @@ def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
 
 def _with_switches(scenario: Scenario, stream: Stream) -> Scenario:
     """Draw the options that ordinary load, losses and time-outs exercise."""
+    # Each flag says whether one option departs from its default.
     late, forgets, strict, fixed, unpaced, gossip, once, empty = (
         stream.chance(OPTION_CHANCE) for _ in range(8)
     )
@@ -89,7 +93,8 @@ def _with_switches(scenario: Scenario, stream: Stream) -> Scenario:
 
 
 def _may_forget_votes(scenario: Scenario) -> bool:
-    """Whether the validators that restart may count against f, as they do without their votes."""
+    """Whether restarts may lose votes: the restarted validators then count as Byzantine, and all of
+    them must fit within f."""
     if any(isinstance(fault, RotateKey) for fault in scenario.faults):
         return False
     return Usage(_with_options(scenario, remember_round=False)).safety_margin >= 0
@@ -128,8 +133,9 @@ def _round_cap(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
 
 
 def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_build_percent`` to the time of one or two transactions. It needs no fault, but a
-    transaction must take at least its smallest value, one percent of the block interval."""
+    """Set ``max_build_percent``, the share of the block interval for building a block, to the time
+    of one or two transactions. Its smallest value is one percent, so a transaction is made to take
+    at least that long. No fault is needed."""
     interval_us = scenario.consensus.block_interval
     if interval_us < 100 or not may_shrink_windows(scenario):
         return scenario, []
@@ -145,6 +151,7 @@ def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
 def _preexecution(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
     """Set ``execute_before_voting``, and slow validators down until that costs part of a round."""
     cpu = scenario.cpu
+    # Slow the CPU until its longest operation takes 1/32 to 1/4 of a time-out.
     step_us = draw.cast.timeout_us >> draw.stream.between(2, 5)
     factor = max(2, step_us // max(1, cpu.execute, cpu.sign, cpu.verify))
     during: dict[str, Any] = {"at": draw.moment_us(), "for_": 2 * draw.cast.timeout_us}
@@ -153,7 +160,8 @@ def _preexecution(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
 
 
 def _clock_lead(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Set ``max_clock_lead``, and put clocks off by about as much, within the drift bound."""
+    """Set ``max_clock_lead``, by which a proposal's time may be ahead of a validator's clock. Put
+    clocks off by about as much, but within the tolerated drift."""
     stream, cast = draw.stream, draw.cast
     lead_us = TOLERATED_US >> stream.between(1, 2)
     by_us = stream.pick((1, -1)) * stream.between(lead_us // 2, TOLERATED_US)

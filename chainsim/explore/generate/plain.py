@@ -1,7 +1,7 @@
-"""Builds the cluster for short runs: a base's validators, plain requests and no CPU costs.
+"""Builds the cluster for short runs: a base scenario's validators, plain requests and no CPU costs.
 
-The strategies ``stages``, ``aimed``, ``locks`` and ``stale`` use it, to spend all their time on the
-protocol.
+Plain requests move no assets. The search strategies ``stages``, ``aimed``, ``locks`` and ``stale``
+use this cluster, so that their runs spend all their time on the consensus protocol.
 """
 
 from __future__ import annotations
@@ -36,12 +36,13 @@ from scenarios.workload.requests import Requests
 BLOCK_SIZES: Final = (1, 64, 64, 64)
 """Maximum requests per block. Large blocks clear a backlog quickly."""
 LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
-"""The Byzantine behaviours that are drawn if the protocol and the fault model allow them."""
+"""The Byzantine behaviours that are preferred if the protocol and the fault model allow them,
+weighted by repetition. ``ALTER`` changes the contents of messages."""
 FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
-"""A fault cannot stop a message that waits for the CPU, so none shall wait."""
+"""CPU costs of zero, because a fault can't stop a message that is waiting for the CPU."""
 RECOVERY: Final = 64
-"""The time-outs from a run's last request to its end. While requests are open it goes on beyond
-that, but only until liveness has a verdict."""
+"""The number of time-outs from a run's last request to its end. While requests are open, the run
+goes on beyond that, until the liveness check has a verdict."""
 
 
 def plain_cluster(
@@ -51,7 +52,7 @@ def plain_cluster(
     Its rate is one of ``rates``, in requests per two time-outs. Raises ``CantDraw``."""
     if base.faults:
         raise CantDraw("it replaces a scenario's workload and faults; remove its own faults")
-    if model.sizes:  # the smallest sizes have the fewest quorums to choose from
+    if model.sizes:  # prefer small sizes, which have fewer different quorums to try
         base = resized(base, min(stream.pick(model.sizes) for _ in range(2)))
     rate = stream.pick(rates) * HOUR_US // (2 * cast_of(base).timeout_us)
     scenario = replace(
@@ -81,12 +82,14 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
     cast, kinds = cast_of(scenario), drawn_kinds(model)
     faults: list[Fault] = []
     known = possible(behaviours_of(model), cast.protocol)
+    # Two draws nearly double the model's chance of Byzantine validators.
     is_byzantine = any(stream.chance(model.byzantine) for _ in range(2))
     if BYZANTINE in kinds and known and is_byzantine:
         budget = max_byzantine(len(cast.ids), cast.protocol.fault_bound)
         for id_ in stream.sample(cast.ids, budget):
             liked = [name for name in LIKED if name in known]
             faults.append(ByzantineFault(node=id_, behaviour=(name := stream.pick(liked or known))))
+            # The validator then mostly falls silent; ``until_last_request`` sets the time.
             if name == ALTER and "silent" in known and stream.chance(PPM * 3 // 4):
                 faults.append(ByzantineFault(node=id_, behaviour="silent", at=1))
     if "torn-write" in kinds and stream.chance(PPM // 4):

@@ -1,4 +1,10 @@
-"""Tracks which processes are hidden or cut off, across the rounds of one blind run."""
+"""Tracks which processes ``adversary`` keeps from being heard, in one random run of a protocol
+alone.
+
+A *hidden* process is unheard for a number of *phases*; a phase is all messages of one kind, index
+and round. A process that is *cut off* neither hears nor is heard. The *secret* is a decision that
+only one node has made, and that the others must not learn.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +19,26 @@ class Absences:
     """The absent processes, as bit masks. A quorum always remains."""
 
     def __init__(self, spare: int, lagging: int) -> None:
-        """``spare`` is the number of validators that a quorum can do without."""
+        """``spare`` is the number of validators that a quorum can do without, and ``lagging`` the
+        mask of the processes that are cut off from the start."""
         self.spare: Final = spare
         self.cut_off = lagging
-        """Those that neither hear nor are heard: the lagging ones, and later a secret's keeper."""
+        """The processes that are cut off: the lagging ones, and later the one that knows the
+        secret."""
         self.hidden: Final[dict[Process, int]] = {}
-        """Those that are unheard for a while, oldest first, with the phase of each one's return."""
+        """The hidden processes, oldest first, each with the value of ``phases`` at which it
+        returns."""
         self.unheard = lagging
+        """The processes that are hidden or cut off."""
         self.secret_phase: tuple[int, int, str] | None = None
+        """The (index, round, kind) of the messages that caused the secret decision."""
         self.phases = 0
         """The number of phases in which honest nodes have sent."""
         self._deaf = 0
         """The hidden processes that don't hear the others either."""
 
     def allowed_receivers(self, message: Message, sender: Process) -> int:
+        """The mask of the processes that may receive a message."""
         if sender.bit & self.unheard:
             return 0
         if self.secret_phase == (message.index, message.round, message.kind):

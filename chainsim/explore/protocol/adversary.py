@@ -1,19 +1,23 @@
-"""Makes the moves of one blind run, as a network between the nodes of a kernel.
+"""The network of a *blind* run, which attacks a consensus protocol with randomly drawn faults
+(*moves*).
 
-No move knows a protocol. Each is defined by decisions and by *phases*: all messages of one kind in
-one round. The moves that lose messages last for a few rounds, the *storm*.
+The *kernel* runs the protocol's nodes without a ledger, and checks their decisions. Sets of
+processes are bit masks. No move knows a protocol. Each is defined by decisions and by *phases*: all
+messages of one kind in one round. The moves that lose messages last for a few rounds, the *storm*.
 
-- **Partitions** and **twins** change with the round (after Twins; Bano et al., OPODIS 2021).
+- **Partitions** and **twins** (two copies of a Byzantine node) change with the round (after Twins;
+  Bano et al., OPODIS 2021).
 - **Damage**: a phase reaches only some nodes. What it loses may arrive late instead.
 - **Hiding**: a phase reaches one node, which is then unheard for a while. It returns with a lock or
   an entry that the others have gone on without.
-- **A secret decision**: the phase that caused it reaches no one else, and the node that decided is
-  cut off. Every fork needs a decision that the others don't learn, and chance seldom makes one.
+- **A secret decision**: the phase that caused it reaches no one else, and the node that decided,
+  the *keeper*, is cut off. Every fork needs a decision that the others don't learn, and chance
+  seldom makes one.
 - **Quiet**: polls and resends are lost, until the run is stuck. They are half of most protocols'
   messages, and would repair what the other moves have done.
 - **Restarts** follow the messages of a few kinds, which may be promises that the disk lacks
   (``machines.py``).
-- **Lies** are in ``liar.py``.
+- **Lies**, which are forged messages, are in ``liar.py``.
 """
 
 from __future__ import annotations
@@ -32,11 +36,11 @@ from chainsim.users_protocols.protocol_run.process import Process
 from scenarios.support.rng import Stream
 
 EVENTS: Final = 25
+"""The number of events in which a run must decide, for each pair of validators."""
 ROUND_EVENTS: Final = 4
-"""For each pair of validators: the events in which a run must decide, and the further ones for
-each stormy round."""
+"""The number of events that each round of the storm adds to ``EVENTS``."""
 HIDDEN_TIMEOUTS: Final = 3
-"""The delay of a hidden node's messages, unless they are lost."""
+"""The delay of a hidden node's messages in time-outs, unless they are lost."""
 
 
 class Adversary(FaultyMachines):
@@ -48,7 +52,7 @@ class Adversary(FaultyMachines):
         super().__init__(kernel, moves, stream)
         self._allowed: Final = allowed
         self._events: Final = (EVENTS + ROUND_EVENTS * moves.stormy) * len(kernel.ids) ** 2
-        """The events until the secret decision, and again after it."""
+        """The maximum number of events until the secret decision, and again after it."""
         self.max_events = self._events
         quorum = kernel.judge.committee.quorum
         self._rounds: Final = Rounds(
@@ -76,6 +80,7 @@ class Adversary(FaultyMachines):
     # Messages
 
     def route(self, message: Message) -> None:
+        """Decide for each receiver whether a message arrives on time, late or never."""
         if message.is_lie:
             return  # it was planned when it was told
         sender = self.kernel.processes[message.sender]
@@ -94,11 +99,11 @@ class Adversary(FaultyMachines):
         allowed = self._absent.allowed_receivers(message, sender)
         on_time = audience & allowed | sender.bit
         late_us, late = fate.late_us, allowed & ~on_time
-        if (
-            self._moves.delaying and sender in self._absent.hidden
-        ):  # it may be heard once it returns
+        # A hidden sender may be heard once it returns.
+        if self._moves.delaying and sender in self._absent.hidden:
             late_us, late = HIDDEN_TIMEOUTS * self.timeout_us, ~on_time
 
+        # Lies go ahead of the true message, and may replace it.
         if self._liar is not None and sender.is_byzantine:
             lies, withholds = self._liar.before(sender, message, self._keeper is not None)
             for lie, receivers in lies:
@@ -181,6 +186,7 @@ class Adversary(FaultyMachines):
         self._absent.release(keep=0)
 
     def _track_progress(self, message: Message) -> None:
+        """Count a new phase, let hidden processes return, and use up a round of the storm."""
         phase = message.index, message.round, message.kind
         if phase in self._phases:
             return
@@ -201,7 +207,7 @@ class Adversary(FaultyMachines):
         """The one process that a hidden phase reaches. The phase's first message chooses it."""
         phase = message.index, message.round, message.kind
         if phase not in self._holders:
-            receivers = [it for id_ in message.to for it in self.copies[id_]]
+            receivers = [copy for id_ in message.to for copy in self.copies[id_]]
             holder = sender
             if receivers and not fate.hides_sender:
                 holder = self.stream.pick(receivers)
@@ -210,6 +216,7 @@ class Adversary(FaultyMachines):
         return self._holders[phase]
 
     def on_decision(self, process: Process, cause: object) -> None:
+        """Start a postponed storm, make the decision a secret, or end the run."""
         self._progress_us = self.kernel.now_us
         if process.is_byzantine:
             return
@@ -224,9 +231,10 @@ class Adversary(FaultyMachines):
         elif self._moves.keeps_secret and self._absent.spare:
             self._keep_secret(process, cause)
         else:
-            self.is_over = all(it.decided >= self._index for it in self.kernel.honest)
+            self.is_over = all(node.decided >= self._index for node in self.kernel.honest)
 
     def _keep_secret(self, keeper: Process, cause: object) -> None:
+        """Cut off the node that has just decided, and stop the phase that made it decide."""
         stream = self.stream
         self._keeper = keeper
         self._absent.cut_off = keeper.bit

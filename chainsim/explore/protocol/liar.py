@@ -1,4 +1,4 @@
-"""Draws the lies of the Byzantine nodes in one blind run.
+"""Draws the forged messages (*lies*) of the Byzantine nodes, in one random run of a protocol alone.
 
 A random value is nearly always refused by a receiver's first test. So a lie mostly *joins* the
 liar's message with parts of an earlier true one: a new proposal gets an old certificate, or a
@@ -7,6 +7,10 @@ votes for it.
 
 A correct receiver ignores an invalid message. Several lies can therefore precede the true message,
 and each tests another rule in the same state.
+
+A ``Change`` is a field's name, with the message to copy it from or the name of an operation. A
+*phase* is all messages of one kind in one round, a *token* is a value to be decided, and the
+*secret* is a decision that only one honest node knows.
 """
 
 from __future__ import annotations
@@ -27,11 +31,13 @@ from nodes.byzantine.forging.signed_parts import containers
 from scenarios.support.rng import Stream
 
 MAX_PHASES: Final = 3
-"""The phases of one kind in which a run lies. A lie costs as much as tens of deliveries."""
+"""The maximum number of phases of each kind with lies. A lie costs as much as tens of
+deliveries."""
 BUILDS: Final = ("own-repeated", "own-alone", "own-added", "own-first", "below-quorum")
+"""The names of the ways to build a false certificate."""
 
 Told = tuple[Message, int]
-"""A lie, and the processes that get it."""
+"""A lie, and the bit mask of the processes that get it."""
 
 
 class Liar:
@@ -68,15 +74,16 @@ class Liar:
         count = stream.between(3, 5) if has_secret else stream.between(1, 2)
         variants = [self._changes(liar, true) for _ in range(count)]
         told = []
-        for changes in sorted(variants, key=lambda it: self._mildness(true, it)):
+        for changes in sorted(variants, key=lambda variant: self._mildness(true, variant)):
             if changes and (lie := self._lies.tell(liar, true, changes)):
                 told.append((lie, self._receivers(liar)))
         self._told[phase] = told, stream.chance(25 * PERCENT)
         return self._told[phase]
 
     def _mildness(self, true: Message, changes: list[Change]) -> tuple[bool, int]:
-        """Orders lies. A receiver takes the first valid one, so a harmless one must not come first:
-        those go ahead that change a whole part, and that take it from the oldest message."""
+        """The sort key of lies. A receiver takes the first valid one, so a harmless one must not
+        come first. Lies that replace a whole structure go first, and among them those that copy
+        from the oldest message."""
         values = self._lies.read(true).values
         changes_part = any(isinstance(values[name], dict | list) for name, _ in changes)
         ages = [origin.step for _, origin in changes if isinstance(origin, Message)]
@@ -92,9 +99,12 @@ class Liar:
         if self._stream.chance(75 * PERCENT):
             return EVERYONE
         processes = self._kernel.processes.values()
-        return liar.bit | mask_of(it for it in processes if it is not liar and self._stream.bits(1))
+        return liar.bit | mask_of(
+            peer for peer in processes if peer is not liar and self._stream.bits(1)
+        )
 
     def _changes(self, liar: Process, true: Message) -> list[Change]:
+        """Draw the changes of one lie."""
         stream, reading = self._stream, self._lies.read(true)
         changes = self._joined(liar, true) if stream.chance(70 * PERCENT) else []
         if stream.chance(30 * PERCENT if changes else 70 * PERCENT):
@@ -108,8 +118,8 @@ class Liar:
     def _joined(self, liar: Process, true: Message) -> list[Change]:
         """Take some fields from an earlier message, but stay in the true message's round."""
         stream, reading = self._stream, self._lies.read(true)
-        known = [it for it in self._kernel.known[liar.id] if it is not true]
-        alike = [it for it in known if it.kind == true.kind]
+        known = [message for message in self._kernel.known[liar.id] if message is not true]
+        alike = [message for message in known if message.kind == true.kind]
         earlier = alike if alike and stream.chance(70 * PERCENT) else known
         if not earlier:
             return []
@@ -118,19 +128,20 @@ class Liar:
             earlier[0] if earlier is alike and stream.chance(40 * PERCENT) else stream.pick(earlier)
         )
 
+        # Choose among the outermost differing fields, except those that hold the round or index.
         paths = {name: reading.paths[name] for name in self._differing(reading, source)}
         outer = [name for name in paths if not _is_inside(paths[name], paths.values())]
         outer = [name for name in outer if not _is_label(reading.values[name], true)]
         count = stream.pick((1, 1, 1, 2, len(outer)))
         names = []
         for name in stream.sample(outer, count):
-            inner = [it for it in paths if _is_inside(paths[it], [paths[name]])]
-            kept = [it for it in inner if not _is_label(reading.values[it], true)]
+            inner = [field for field in paths if _is_inside(paths[field], [paths[name]])]
+            kept = [field for field in inner if not _is_label(reading.values[field], true)]
             # A certificate is only valid whole. A block must keep its round, and so is taken apart.
             if (kept == inner and stream.chance(85 * PERCENT)) or not inner:
                 names.append(name)
             else:
-                names += [it for it in kept if stream.chance(80 * PERCENT)]
+                names += [field for field in kept if stream.chance(80 * PERCENT)]
         return [(name, source) for name in names]
 
     def _differing(self, reading: Reading, other: Message) -> list[str]:

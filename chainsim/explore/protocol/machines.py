@@ -1,4 +1,10 @@
-"""The moves against machines: restarts, slow disks, and resets of ordered links."""
+"""The faults of machines in a random run of a protocol alone: restarts, slow disks, and link
+resets.
+
+The *kernel* runs the protocol's nodes, and ``Moves`` has the odds of the run's faults. A *phase* is
+all messages of one kind in one round. An *ordered* link behaves like a TCP connection. ``plan``
+calls a method with a process and one more argument after a delay.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +18,7 @@ from chainsim.users_protocols.protocol_run.process import Process
 from scenarios.support.rng import Stream
 
 MAX_BOOTS: Final = 4
-"""The boots of one process, after which it no longer restarts by chance."""
+"""The number of boots after which a process no longer restarts by chance."""
 
 
 class FaultyMachines(Network):
@@ -22,11 +28,13 @@ class FaultyMachines(Network):
         super().__init__(kernel, stream)
         self._moves: Final = moves
         for process in kernel.processes.values():
+            # A twin, the second process of a Byzantine validator, has a name that differs from its
+            # id.
             if moves.twins or process.name == process.id:
                 if moves.slow_disks:
                     kernel.slow_down(process)
                 self.join(process)
-        self._processes: Final = [it for each in self.copies.values() for it in each]
+        self._processes: Final = [process for copies in self.copies.values() for process in copies]
         self._fatal_kinds: Final[dict[str, bool]] = {}
         """Whether a restart may follow a message of each kind."""
         self._restarted: Final[set[tuple[str, int, int, str]]] = set()
@@ -64,7 +72,8 @@ class FaultyMachines(Network):
                 self.plan(after_us, self._restart, sender)
 
     def _crash_point(self, process: Process) -> int | None:
-        """Now and then, the number of actions after which a step ends in a crash."""
+        """Once in 128 steps, plan a restart, and return the number of actions after which the step
+        crashes. Otherwise None."""
         if self._moves.restarting and process.boots < MAX_BOOTS and not self.stream.bits(7):
             self.plan(self.timeout_us // 8, self._restart, process)
             return 1 + self.stream.below(4)
@@ -73,8 +82,8 @@ class FaultyMachines(Network):
     def _restart(self, process: Process, _nothing: None) -> None:
         pending = len(process.disk.pending) if self._moves.tears_writes else 0
         self.kernel.restart(process, self.stream.between(0, pending))
-        for each in self._processes:  # peers hear of it over ordered links
-            self._after_step(each)
+        for peer in self._processes:  # peers hear of it over ordered links
+            self._after_step(peer)
 
     def _after_step(self, process: Process) -> None:
         """Plan the end of a slow disk's sync."""

@@ -1,4 +1,8 @@
-"""The moves of one random schedule, and how often it makes each.
+"""Draws which faults (*moves*) one random (*blind*) run of a protocol alone has, and how often.
+
+``adversary`` makes the moves. Those that lose messages last for a few rounds, the *storm*. A
+*secret decision* is one that a single node makes and the others don't learn, and a *twin* is a
+second copy of a Byzantine node.
 
 Each run makes only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
 several decisions, and a run in which everything goes wrong reaches none.
@@ -74,34 +78,36 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
     round."""
 
     partitioning: int
-    """That a round has a partition."""
+    """The chance that a round has a partition."""
     bridging: int
-    """That one node of a partition belongs to both sides."""
+    """The chance that one node of a partition belongs to both sides."""
     damaging: int
-    """That a phase reaches only some nodes."""
+    """The chance that a phase reaches only some nodes."""
     hiding: int
-    """That one phase of a round reaches only one node, which is then unheard for a while."""
+    """The chance that one phase of a round reaches only one node, which is then unheard for a
+    while."""
     hides_alike: bool
     """Whether later rounds hide the same kind of phase as the first, as attacks on locks do."""
     delaying: int
-    """That a phase arrives late, or a second time."""
+    """The chance that a phase arrives late, or a second time."""
     lags: bool
     """Whether the nodes that a quorum can spare hear nothing until the secret decision."""
     restarting: int
-    """That a node restarts after it has sent a message of one of a few kinds."""
+    """The chance that a node restarts after it has sent a message of one of a few kinds."""
     slow_disks: bool
     tears_writes: bool
     twins: bool
     switching: int
-    """That a new round changes a partition, or the copy of a twin that is heard."""
+    """The chance that a new round changes a partition, or the copy of a twin that is heard."""
     lying: int
-    """That a Byzantine node lies in a phase of one of a few kinds."""
+    """The chance that a Byzantine node forges messages in a phase of one of a few kinds."""
     waits_for_secret: bool
     """Whether lies begin only after the secret decision."""
     keeps_secret: bool
     """Whether the first decision of ``index`` stays secret."""
     index: int
-    """The run ends once this index is decided and known."""
+    """The position in the log at whose decision the run aims. It ends once that is decided and
+    known."""
     starts_late: bool
     """Whether the storm begins only once the index before is decided."""
     slowness: int
@@ -113,7 +119,8 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
     period: int
     """Rounds that differ by a multiple of this get the same moves; 0 if no rounds do."""
     patience: int
-    """The time-outs without a new round or decision after which all moves are drawn again."""
+    """The number of time-outs without a new round or decision after which all moves are drawn
+    again."""
 
 
 def draw_moves(allowed: frozenset[str], stream: Stream, rounds: int = 1) -> Moves:
@@ -125,7 +132,7 @@ def draw_moves(allowed: frozenset[str], stream: Stream, rounds: int = 1) -> Move
         lasting = stream.sample([move for move in LASTING if move in allowed], 1)
         shares = shares | dict.fromkeys(LASTING, 7) | dict.fromkeys(lasting, 100) | {ALTER: 25}
     index = stream.pick((1, 1, 1, 1, 1, 2, 2, 3) if TWINS in allowed else (1, 1, 2, 2, 3, 4))
-    chosen = {it for it in shares if stream.chance(shares[it] * PERCENT) and it in allowed}
+    chosen = {move for move in shares if stream.chance(shares[move] * PERCENT) and move in allowed}
 
     def odds(move: str, *percents: int) -> int:
         return stream.pick(percents) * PERCENT if move in chosen else 0

@@ -1,6 +1,8 @@
-"""Draws who hears whom in each round, and in each phase of a round.
+"""Draws who hears whom in each round and phase, for one random (*blind*) run of a protocol alone.
 
-Sets of processes are bit masks, because every message is tested against several.
+A *phase* is all messages of one kind in one round, and a sender's *audience* is the processes that
+hear it. A Byzantine validator may run as two processes, *twins*. Sets of processes are bit masks,
+because every message is tested against several.
 """
 
 from __future__ import annotations
@@ -14,9 +16,10 @@ from chainsim.users_protocols.protocol_run.process import Process
 from scenarios.support.rng import Stream
 
 EVERYONE: Final = -1
+"""The mask with all bits set."""
 HALF: Final = 50 * PERCENT
 MAX_PHASES: Final = 5
-"""The most phases that a round usually has, with those that change the leader."""
+"""The maximum number of phases that a round usually has, including those that change the leader."""
 
 
 class Fate(NamedTuple):
@@ -56,11 +59,12 @@ class Rounds:
         """``copies`` has the processes of each validator."""
         self.moves: Final = moves
         self.stormy = 0 if moves.starts_late else moves.stormy
-        """The rounds that may still be disturbed. Later ones are calm, so that the run decides."""
+        """The number of rounds that may still be disturbed. Later ones are calm, so that the run
+        decides."""
         self.needs_twins = False
         """Whether a quorum needs the twins' votes, so that one copy must keep up in calm rounds."""
         self._copies: Final = copies
-        self._processes: Final = [process for each in copies for process in each]
+        self._processes: Final = [process for twins in copies for process in twins]
         self._quorum: Final = quorum
         self._timeout_us: Final = timeout_us
         self._stream: Final = stream
@@ -101,6 +105,7 @@ class Rounds:
         return message.round
 
     def _draw_audiences(self) -> dict[str, int]:
+        """Draw a round's audience for each process: by a partition, or else only for the twins."""
         stream = self._stream
         if self.stormy > 0 and stream.chance(self.moves.partitioning):
             # A partition often lasts, because one side needs several rounds to decide.
@@ -112,11 +117,11 @@ class Rounds:
         may_switch = self.stormy > 0 or not self.needs_twins
         if not self._twin_masks or (may_switch and stream.chance(self.moves.switching)):
             self._twin_masks = {}
-            for each in self._copies:
-                if len(each) == 2:
-                    self._twin_masks |= self._draw_twin(*each)
+            for copies in self._copies:
+                if len(copies) == 2:
+                    self._twin_masks |= self._draw_twin(*copies)
         deaf = sum(mask for _, mask in self._twin_masks.values())
-        audiences = {it.name: ~deaf for it in self._processes}
+        audiences = {member.name: ~deaf for member in self._processes}
         for process in self._processes:
             if process.name in self._twin_masks:
                 audiences[process.name] = self._twin_masks[process.name][0] & ~deaf | process.bit
@@ -125,8 +130,11 @@ class Rounds:
     def _draw_partition(self) -> dict[str, int]:
         stream = self._stream
         side = self._some_quorum() if stream.chance(80 * PERCENT) else self._half()
-        # Two quorums meet in one honest node. With it on both sides, only its memory saves them.
-        inside = [it for it in self._processes if it.bit & side and not it.is_byzantine]
+        # Two quorums may share just one honest node. As a bridge it hears both sides, so safety
+        # then depends on its remembering its votes.
+        inside = [
+            member for member in self._processes if member.bit & side and not member.is_byzantine
+        ]
         bridge = stream.pick(inside).bit if inside and stream.chance(self.moves.bridging) else 0
         audiences = {}
         for process in self._processes:
@@ -135,7 +143,9 @@ class Rounds:
         return audiences
 
     def _draw_twin(self, first: Process, second: Process) -> dict[str, tuple[int, int]]:
-        """For each copy, its audience and its own bit if it hears nobody."""
+        """Draw two masks for each of two twins: its audience, and its own bit if it hears nothing
+        (else 0). Mostly only one twin is heard; otherwise they split the audience, or both are
+        heard."""
         stream = self._stream
         others = ~(first.bit | second.bit)
         way = stream.pick(("one", "one", "one", "one", "one", "split", "split", "both"))
@@ -173,7 +183,8 @@ class Rounds:
         elif not stream.chance(moves.damaging):
             return Fate()
         one = stream.pick(self._processes).bit
-        quorum = mask_of(it for each in stream.sample(self._copies, self._quorum) for it in each)
+        chosen = stream.sample(self._copies, self._quorum)
+        quorum = mask_of(process for copies in chosen for process in copies)
         senders, reach = stream.pick(
             (
                 (EVERYONE, 0),
@@ -211,10 +222,11 @@ class Rounds:
 
     def _take_turns(self, copies: Sequence[Process]) -> Process:
         """The copy of a validator that speaks next: mostly the other one, which knows less."""
-        others = [it for it in copies if it is not self._last_speaker.get(it.id)]
+        others = [copy for copy in copies if copy is not self._last_speaker.get(copy.id)]
         speaker = self._stream.pick(others if others and self._stream.bits(3) else copies)
         self._last_speaker[speaker.id] = speaker
         return speaker
 
     def _half(self) -> int:
+        """A random mask, which includes each process with probability one half."""
         return self._stream.bits(max(process.bit for process in self._processes).bit_length())

@@ -1,4 +1,9 @@
-"""Draws and makes the runs of a protocol alone: blind ones, and directed ones."""
+"""Makes a seed's runs for the search strategy ``protocol``, which tests consensus without a ledger.
+
+A *kernel* runs the nodes and checks their decisions. Two runs without faults first *study* the
+protocol. Then *blind* runs draw faults without regard to their effect, and *directed* runs steer
+towards a fork. The latter use *trials*, which are experiments on copies of a node.
+"""
 
 from __future__ import annotations
 
@@ -26,16 +31,18 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream, derive
 
 SETUP_EVENTS: Final = 50
-"""The events that count for the start of a run, so that an idle protocol ends its seed too."""
+"""The number of events that the start of a run counts as, so that an idle protocol's seed ends
+too."""
 BLIND_PERCENT: Final = 50
 """Share of a seed's events for blind runs. Blind and directed runs find different bugs, so each
 sort gets about half of the CPU time. Counting events instead of time keeps a seed deterministic."""
 BLIND_PERCENT_WITHOUT_TRIALS: Final = 60
-"""The share if nodes can't be copied. An event of a directed run then costs more on average."""
+"""The blind runs' share if nodes can't be copied, which makes a directed run's events cost more."""
 
 SIZE_EXPONENTS: Final = {"byzantine": 3, "crash": 1}
-"""The odds of a size fall with this power of it, since the cost of a run grows with its square.
-Runs without an attacker are short, and some of their bugs need five nodes."""
+"""The odds of n validators fall with this power of n, since the cost of a run grows with n squared.
+The power is lower for crash-tolerant protocols, whose runs are short, and some of whose bugs need
+five nodes."""
 SIZE_WEIGHT: Final = 10**9
 """Scale of the sizes' weights. It is large, so that integer division keeps their ratios."""
 ATTACKER_PERCENT: Final = 80
@@ -61,7 +68,7 @@ class Runs:
         """Why ``within`` makes no directed runs; None if it does, or has not finished its study."""
 
     def within(self, events: int) -> Iterator[Finished]:
-        """Study the protocol, and then make runs until they have cost these events."""
+        """Study the protocol, and then make runs until they have cost ``events`` events."""
         yield from self.study()
         self.undirected = self._why_undirected()
         blind_events = events * self._blind_percent() // 100
@@ -134,8 +141,8 @@ class Runs:
         if not sizes:
             return 0
         exponent = SIZE_EXPONENTS[declared(self._base).fault_model]
-        limits = list(accumulate(SIZE_WEIGHT // size**exponent for size in sizes))
-        return sizes[bisect_right(limits, stream.below(limits[-1]))]
+        weight_sums = list(accumulate(SIZE_WEIGHT // size**exponent for size in sizes))
+        return sizes[bisect_right(weight_sums, stream.below(weight_sums[-1]))]
 
     def _stream(self, name: str) -> Stream:
         return Stream(self._seed, f"explore/protocol/{name}")
@@ -174,7 +181,8 @@ def _finished(kernel: Kernel, drive: Callable[[Kernel], None]) -> Finished:
         with kernel.program.running(lambda: kernel.events + kernel.trial_events):
             kernel.start()
             drive(kernel)
-            # A runaway node reaches its limit only in a run that is as long as a full run.
+            # More work than events means that a node may be running away. It reaches the limit on
+            # work only in a long run, so go on.
             if kernel.work > kernel.events and not kernel.judge.has_failed:
                 Recovery(kernel).decides()
     except PROTOCOL_ERRORS as error:

@@ -1,4 +1,10 @@
-"""Draws Byzantine validators, their behaviours and their targets."""
+"""Draws Byzantine validators, their behaviours and their targets, for a random search.
+
+A *behaviour* is a named way to misbehave, such as ``silent`` or ``wrong-field``. Its ``SAMPLING``
+says how often it is drawn and which of its options vary. A *change* names one alteration of a
+message field, such as "prepare.view=next". A *coalition* is a group of Byzantine validators that
+share their keys. ``draw.budget`` is the number of validators that may still become Byzantine.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +61,8 @@ FORGERIES: Final = (
     ("prepared_view", 1),
     ("prepared_view", -1),
 )
-"""Field and step of ``mutate-round``."""
+"""The (field, step) pairs for the behaviour ``mutate-round``, which adds the step to that field of
+a proposal's justification. They are weighted by repetition."""
 ONE_IN: Final = 16
 """A ``wrong-field`` validator makes about one in this many of all possible field changes."""
 IGNORED_TYPES: Final = tuple(
@@ -113,6 +120,7 @@ def coalition_behaviours(model: FaultModel, protocol: Declaration) -> tuple[str,
 
 
 def _byzantine(draw: Draw) -> Fault:
+    """Make one more validator Byzantine, with a random behaviour."""
     known = possible(behaviours_of(draw.model), draw.cast.protocol) or (Silent.NAME,)
     rare = drawn_as(Drawn.RARELY, known)
     occasional = drawn_as(Drawn.SOMETIMES, known)
@@ -122,6 +130,8 @@ def _byzantine(draw: Draw) -> Fault:
     id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
     # An occasional behaviour gets random options only from its own stream, below.
     options = {} if behaviour in occasional else _options(draw, draw.stream, behaviour, id_)
+    # Rarer behaviours replace the first choice. They have their own streams, and so shift no other
+    # draw.
     if rare and draw.rare.chance(RARE_CHANCE):
         behaviour = draw.rare.pick(rare)
         options = _options(draw, draw.rare, behaviour, id_)
@@ -170,6 +180,7 @@ def _groups(
     """Split a validator's peers into two groups, which may overlap if ``both`` is set."""
     stream.shuffle(others)
     cut = 1 + stream.below(len(others) - 1)
+    # The first ``shared`` members of the first group are also in the second.
     shared = cut - stream.below(cut) if both and stream.chance(400_000) else 0
     return draw.ordered(others[:cut]), draw.ordered([*others[cut:], *others[:shared]])
 
@@ -212,6 +223,7 @@ def with_minimal_deviations(
                 ByzantineFault(node=node, behaviour="mutate-round", field=field, step=step)
             )
         if "replay-proofs" in known and replays.chance(REPLAYS):
+            # The Byzantine fault comes first, and the losses of messages after it.
             result += _replayed_proofs(node, scenario, model, replays)[: None if losses else 1]
     return result
 
@@ -242,9 +254,9 @@ def _with_one_change(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
 
 def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
     """Pick a random sample of the ways in which a Byzantine node can corrupt one message field."""
-    several = _changes(protocol)
-    drawn = {stream.below(len(several)) for _ in range(len(several) // ONE_IN)}
-    return tuple(several[place] for place in sorted(drawn))
+    all_changes = _changes(protocol)
+    drawn = {stream.below(len(all_changes)) for _ in range(len(all_changes) // ONE_IN)}
+    return tuple(all_changes[place] for place in sorted(drawn))
 
 
 @cache

@@ -1,6 +1,9 @@
 """Varies the path between clients or observers and the validators: its route, load and quality.
 
-The other link faults name only validators, and the shipped bases send small requests directly.
+A random search needs this because its other link faults name only validators, and its shipped
+scenarios send small requests directly. An *entry node* passes a client's requests on to the
+validators, and an *observer* follows the chain without voting. ``has_room`` says whether a run may
+be given more load.
 """
 
 from __future__ import annotations
@@ -32,12 +35,13 @@ PAYLOAD_CHANCE: Final = 40_000
 BACKLOG_CHANCE: Final = 60_000
 """Probability (ppm) of a burst of ``BACKLOG`` transfers, which doubles the cost of a run."""
 BACKLOG: Final = 2 * LARGE_LOAD
+"""The number of transfers in a burst: twice what flow control treats as a large load."""
 LOADED_BLOCK_TXS: Final = 8
 """The block size under large requests or a burst."""
 LARGE_PER_BLOCK: Final = 3
-"""The large requests that fit the default limit on a block's bytes."""
+"""The number of large requests that fit the default limit on a block's bytes."""
 MAX_LOADED: Final = 5
-"""The largest validator set that gets a burst; a larger one adds cost, but no case."""
+"""The largest validator set that gets a burst; a larger one costs more, and tests nothing new."""
 
 
 def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
@@ -96,7 +100,7 @@ def _carries_large_blocks(draw: Draw, scenario: Scenario) -> bool:
     """Whether every validator can send a full block to the others in a quarter of a time-out."""
     if conduct(scenario).relays:  # then each of them sends every block
         return False
-    slowest_bps = min(it.bandwidth or scenario.network.bandwidth for it in scenario.validators)
+    slowest_bps = min(node.bandwidth or scenario.network.bandwidth for node in scenario.validators)
     bits = 8 * LARGE_PER_BLOCK * MAX_PAYLOAD_BYTES * (len(draw.cast.ids) - 1)
     return bits * SECOND_US // slowest_bps <= draw.cast.timeout_us // 4
 

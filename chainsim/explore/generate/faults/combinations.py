@@ -1,7 +1,8 @@
 """Draws two conditions at once, for bugs that neither exposes alone.
 
-Each function may add to a scenario whose other faults are drawn already. Independent draws would
-almost never produce these combinations.
+Each ``with_`` function may add faults to a scenario whose other faults are drawn already.
+Independent draws would almost never produce these combinations. A *change* names one alteration of
+a message field, such as "prepare.view=next", which the Byzantine behaviour ``wrong-field`` makes.
 """
 
 from __future__ import annotations
@@ -29,12 +30,13 @@ CHANCE: Final = 150_000
 """Probability (ppm) of each combination, in a run whose fault budget has room for it. It is low
 because a faulty leader or a missing validator can mask the bugs that the other faults aim at."""
 SILENCE_CHANCE: Final = 400_000
-"""The same for a validator that sends one type of message. Few runs can spare a validator for it,
-and it has many types to try."""
+"""Probability (ppm) of a validator that sends only one type of message. It is higher than
+``CHANCE`` because few runs can spare a validator for it, and there are many types to try."""
 LEADER_CHANCE: Final = 700_000
-"""Probability (ppm) that this validator is the first leader, for which the others wait most."""
+"""Probability (ppm) that the nearly silent validator is the first leader, on which others wait
+most."""
 ANY_TYPE: Final = 150_000
-"""Probability (ppm) that its type may also be one that is sent only on request, and so seldom."""
+"""Probability (ppm) that the one type is picked among all types, including the seldom sent ones."""
 FORGED_TYPES: Final = 3
 """The number of message types that get two alterations in one run."""
 SECOND_CHANGES: Final = 4
@@ -119,6 +121,7 @@ def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
         return scenario
     usage = Usage(scenario)
     honest = [id_ for id_ in cast.ids if id_ not in usage.faulty]
+    # ``quorum_margin`` is the number of validators that can fail with a quorum left.
     if not cast.f or not 0 <= usage.quorum_margin < len(honest) or not may_shrink_windows(scenario):
         return scenario
     laggard, *crashed = stream.sample(honest, 1 + usage.quorum_margin)
@@ -127,6 +130,7 @@ def with_needed_laggard(draw: Draw, scenario: Scenario) -> Scenario:
     back_us = at_us + cast.timeout_us * stream.between(2, 6)
     when = When(event="executed", node=laggard, since=back_us, count=stream.between(1, 3))
     if not cast.protocol.opaque:
+        # The smallest window makes even a short absence need a state transfer.
         consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
         scenario = replace(scenario, consensus=consensus)
         when = stream.pick((when, When(event="state-transferred", node=laggard)))

@@ -1,4 +1,9 @@
-"""The random choices that all fault generators share: targets, times and triggers."""
+"""The random choices that all fault generators share: targets, times and triggers.
+
+A fault begins at a time (``at``) or on a *trigger* (``when``): the nth occurrence of an event, such
+as a validator's third commit. Several methods return a dict of keyword arguments for a fault's
+class. Probabilities are in parts per million.
+"""
 
 from __future__ import annotations
 
@@ -20,18 +25,21 @@ TRIGGERS: Final[dict[str, int]] = {
     "view-change-started": 2,
     "new-view-entered": 2,
 }
-"""Events that a fault may wait for, and the largest number of occurrences at one validator."""
+"""Events that a fault may wait for, each with the highest occurrence at one validator to wait
+for."""
 OPAQUE_TRIGGERS: Final = {"committed": 8, "executed": 8, "persisted": 16, "timer-fired": 16}
-"""The same for a protocol that hides its steps."""
+"""The events and highest occurrences for an *opaque* protocol, whose steps the simulator can't
+see."""
 ELECTION_TRIGGERS: Final = {SENT: 48, LEADER_ELECTED: 1}
 """Further events of protocols that elect their leaders."""
 MAX_MILESTONE_COUNT: Final = 8
 """Maximum trigger count for a protocol's own milestones."""
 
 _LONGEST_TIMEOUTS: Final = 6
+"""The longest duration of a fault, in time-outs."""
 _OCTAVES: Final = 8
-"""A fault lasts up to 6 time-outs, halved 0 to 7 times with equal probability. The shortest is a
-hundredth of a time-out, about one message trip."""
+"""A fault's duration is halved 0 to 7 times, with equal probability. The shortest is a few
+hundredths of a time-out, about one message trip."""
 
 
 class Draw:
@@ -51,19 +59,22 @@ class Draw:
         self.later: Final = later
         """The stream for coalitions and occasional behaviours; None disables them."""
         self.cast: Final = cast
+        """The validators, the protocol and the length of a time-out."""
         self.model: Final = model
         self.budget = max_byzantine(len(cast.ids), cast.protocol.fault_bound) - len(cast.hostile)
         """The number of validators that may still become Byzantine."""
         self.hostile: list[str] = list(cast.hostile)
+        """The validators that are Byzantine so far."""
         self.changes: list[tuple[str, str]] = []
         """Drawn changes of the committee: (kind, validator)."""
         self.begin_us: Final = last_beginning_us(cast, model)
-        """Faults begin before this, or soon after."""
+        """Faults begin before this time, or soon after it."""
         self._centres = [stream.below(self.begin_us) for _ in range(stream.between(1, 3))]
+        """The moments around which most faults begin."""
 
     def changes_of(self, kind: str) -> list[str]:
         """The validators affected by the membership or key changes of ``kind`` generated so far."""
-        return [about for each, about in self.changes if each == kind]
+        return [validator for change, validator in self.changes if change == kind]
 
     def some(self, most: int) -> tuple[str, ...]:
         """Draw one to ``most`` validators, in proposer order; small counts are more likely."""
@@ -74,9 +85,11 @@ class Draw:
         return self.ordered(chosen)
 
     def ordered(self, ids: list[str]) -> tuple[str, ...]:
+        """Sort validators into proposer order."""
         return tuple(id_ for id_ in self.cast.ids if id_ in ids)
 
     def length_us(self) -> int:
+        """Draw a fault's duration, of at least a millisecond."""
         longest_us = self.cast.timeout_us * _LONGEST_TIMEOUTS
         length_us = longest_us * self.stream.between(512, 1024) // 1024
         return max(1_000, length_us >> self.stream.below(_OCTAVES))
@@ -109,8 +122,8 @@ class Draw:
             node = stream.pick(victims)
         elif stream.chance(500_000):
             node = stream.pick(self.cast.ids)
-        most = triggers[event] * (1 if node else len(self.cast.ids))
-        return When(event=event, node=node, count=stream.between(1, most))
+        max_count = triggers[event] * (1 if node else len(self.cast.ids))
+        return When(event=event, node=node, count=stream.between(1, max_count))
 
     def victims(self) -> dict[str, Any]:
         """Pick a fault's targets, as its ``node`` or ``nodes`` field: ids, or ``primary``."""
@@ -129,18 +142,19 @@ class Draw:
     def make_byzantine(self, among: tuple[str, ...] = ()) -> dict[str, Any]:
         """Mark a random validator as Byzantine, preferring ``among``, and count it against f.
         Returns a fault's ``node`` field."""
-        clean = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
-        honest_leaders = {id_ for id_ in clean if id_ in self.cast.listed_leaders}
+        honest = [id_ for id_ in self.cast.ids if id_ not in self.hostile]
+        honest_leaders = {id_ for id_ in honest if id_ in self.cast.listed_leaders}
         if len(honest_leaders) == 1:  # the fault budget would refuse to corrupt the last one
-            clean = [id_ for id_ in clean if id_ not in honest_leaders] or clean
-        clean = [id_ for id_ in clean if id_ in among] or clean
-        victim = self.stream.pick(clean)
+            honest = [id_ for id_ in honest if id_ not in honest_leaders] or honest
+        honest = [id_ for id_ in honest if id_ in among] or honest
+        victim = self.stream.pick(honest)
         self.budget -= 1
         self.hostile.append(victim)
         return {"node": victim}
 
     def forger(self, among: tuple[str, ...]) -> str | None:
-        """A validator that is Byzantine already, or else one of ``among`` if the budget allows."""
+        """Pick a validator that can forge messages: one that is Byzantine already, or else one of
+        ``among``, which becomes Byzantine. None if the budget has no room for that."""
         forger = next((id_ for id_ in self.hostile if id_ in self.cast.ids), None)
         return forger or (self.make_byzantine(among)["node"] if self.budget > 0 else None)
 

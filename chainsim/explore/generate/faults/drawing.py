@@ -1,7 +1,8 @@
-"""Generates single random faults, with one function per fault kind.
+"""Generates single random faults for a search, with one function (a *drawer*) per fault kind.
 
-Each function returns a fault's fields, usually without its timing. To explore a new kind, write its
-function and add it to ``DRAWERS``.
+Each drawer returns the keyword arguments of a fault, usually without its timing. To explore a new
+kind, write its drawer and add it to ``DRAWERS``. ``draw.budget`` is the number of validators that
+may still become Byzantine. Probabilities and factors are in parts per million.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from scenarios.support.rng import PPM
 
 def message_types(protocol: Declaration) -> tuple[str, ...]:
     """Return the message types that a Byzantine validator may withhold or a link may mangle."""
+    # ``agreement`` has the types of the normal case, and ``moves`` those of a view change.
     return (*protocol.agreement, Checkpoint.TYPE, *protocol.moves, Status.TYPE)
 
 
@@ -32,12 +34,14 @@ def link_changes(protocol: Declaration) -> tuple[str, ...]:
 
 
 def _crash(draw: Draw) -> dict[str, Any]:
+    # A validator that loses its disk may contradict its own votes, so it counts as Byzantine.
     if draw.budget > 0 and draw.stream.chance(100_000):
         return {**draw.make_byzantine(), "mode": "amnesia"}
     return draw.victims()
 
 
 def _partition(draw: Draw) -> dict[str, Any]:
+    """Split the validators in two. The cut may be one-way, or one node may reach both sides."""
     first, second = draw.split()
     fields: dict[str, Any] = {"groups": (first, second)}
     if draw.stream.chance(200_000):
@@ -72,6 +76,7 @@ def _mangle(draw: Draw) -> dict[str, Any]:
     stream = draw.stream
     fields = draw.ends() if stream.chance(500_000) else {}
     protocol = draw.cast.protocol
+    # The types of the normal case are listed twice, and so are twice as likely.
     kind = stream.pick((*message_types(protocol), *protocol.agreement))
     if protocol.opaque:
         kind = Packet.TYPE
@@ -153,7 +158,7 @@ _WEIGHTS: Final = {
 reconfiguration costs a dozen blocks."""
 
 COSTLY: Final = ("lost-fsync", "bit-rot")
-"""Kinds that use the Byzantine budget; once it is spent, a crash is drawn instead."""
+"""Kinds whose victim counts as Byzantine; if no more validators may, a crash is drawn instead."""
 
 NEED_CRASH: Final = ("slow-fsync", "lost-fsync", "torn-write", "bit-rot")
 """Kinds that matter most when the machine goes down, so a crash is often drawn with them."""
@@ -193,6 +198,7 @@ def _timed(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
     stream = draw.stream
     if "at" in fields:
         return FAULTS[kind](**fields)
+    # For a late start, ``at`` is when the fault ends, so it has no duration.
     from_start = FAULTS[kind].ENDS_THEN
     if not from_start:
         fields["downtime" if kind == "restart" else "for_"] = draw.length_us()

@@ -1,6 +1,9 @@
-"""Small changes to the faults of a scenario, for ``coverage``.
+"""Mutates the faults of a scenario, as a fuzzer mutates its inputs, for the search strategy
+``coverage``.
 
-The result is within the fault budget and can be loaded; otherwise the scenario stays unchanged.
+A mutation adds, drops or retimes a fault, or copies faults from a second scenario, the *donor*. The
+result is valid, and has no more faulty validators than the protocol tolerates; otherwise the
+scenario stays unchanged.
 """
 
 from __future__ import annotations
@@ -27,25 +30,30 @@ STEPS: Final = 3
 MAX_FAULTS: Final = 24
 """Maximum number of drawn faults; more make runs longer and less informative."""
 _TRIES: Final = 4
+"""The number of attempts to find a valid mutation, for each change."""
 
 Faults = tuple[Fault, ...]
 Step = Callable[[Stream, FaultModel, Scenario, Scenario], Faults]
+"""A mutation: (stream, fault model, scenario, donor) -> the scenario's new faults."""
 
 
 def mutated(
     base: Scenario, scenario: Scenario, donor: Scenario, model: FaultModel, stream: Stream
 ) -> Scenario:
     """Apply one to three changes to the drawn faults of ``scenario``, possibly copying faults from
-    ``donor``. The seed, the faults of ``base`` and all observers but a joiner stay unchanged."""
-    before, own = scenario, scenario.faults[: len(base.faults)]
-    budget = Budget(replace(scenario, faults=own))
-    observers = tuple(it for it in scenario.observers if it in base.observers or it.id != JOINER)
-    donor = replace(donor, faults=donor.faults[len(own) :])
+    ``donor``. The seed and the faults of ``base`` stay unchanged. So do the observers, except the
+    one that a drawn ``add-validator`` promotes (``JOINER``)."""
+    before, base_faults = scenario, scenario.faults[: len(base.faults)]
+    budget = Budget(replace(scenario, faults=base_faults))
+    observers = tuple(
+        node for node in scenario.observers if node in base.observers or node.id != JOINER
+    )
+    donor = replace(donor, faults=donor.faults[len(base_faults) :])
     for _ in range(stream.between(1, STEPS)):
-        drawn = replace(scenario, faults=scenario.faults[len(own) :])
+        drawn = replace(scenario, faults=scenario.faults[len(base_faults) :])
         for _ in range(_TRIES):
             faults = stream.pick(_WEIGHTED)(stream, model, drawn, donor)
-            candidate = replace(scenario, faults=(*own, *faults), observers=observers)
+            candidate = replace(scenario, faults=(*base_faults, *faults), observers=observers)
             candidate = with_joiner(candidate)
             if within_budget(replace(drawn, faults=faults)) and budget.allows(candidate):
                 scenario = candidate
@@ -95,6 +103,7 @@ def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario
 
 
 def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+    """Change the start, the trigger's count or the duration of one fault."""
     timed = [index for index, fault in enumerate(scenario.faults) if _times(fault)]
     if not timed:
         return scenario.faults
@@ -156,3 +165,4 @@ _WEIGHTED: Final[tuple[Step, ...]] = (
     _drop,
     _redraw_wrong_fields,
 )
+"""The mutations, weighted by repetition."""

@@ -1,7 +1,8 @@
-"""Draws a lagging validator that has only one way back.
+"""Draws a lagging validator (a *laggard*) that has only one way to catch up.
 
-Once faults end, a laggard gets votes, blocks and states from every peer, and any of them makes up
-for a defect in the others. Here the spare ways stay closed until its deadline has passed.
+Once faults end, a laggard gets votes, blocks and states from every peer, and any of these ways
+makes up for a defect in the others. Here the spare ways stay closed until the liveness check's
+deadline for catching up has passed.
 """
 
 from __future__ import annotations
@@ -27,10 +28,12 @@ from scenarios.support.rng import PPM
 CHANCE: Final = 130_000
 """Probability (ppm) of such a laggard in a run that has no other pattern of recovery."""
 MAX_VALIDATORS: Final = 6
-"""A larger set adds no case, and its deadline takes many more messages to reach."""
+"""The largest set that gets a laggard. A larger one tests nothing new, and takes many more
+messages."""
 FORGED_COPIES: Final = 24
 """The number of single-field changes that a forger makes to blocks, states and their proofs."""
 _ANSWERS: Final = tuple(f"{kind.TYPE}." for kind in (CertifiedBatch, StateProof, State))
+"""The prefixes of the names of changes to the messages with which a peer answers a laggard."""
 
 
 def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
@@ -43,6 +46,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
     if not cast.f or not stream.chance(CHANCE) or not may_shrink_windows(scenario):
         return scenario, []
     victim, source, *others = stream.sample(honest, len(honest))
+    # The victim is cut off, mostly early. It returns a few time-outs later, or after all traffic.
     at_us = 1 + stream.below(draw.begin_us >> stream.below(6) or 1)
     if stream.chance(PPM // 5):  # it is idle, and nothing follows the blocks that it misses
         at_us = max(1, cast.busy_us - cast.timeout_us // 2)
@@ -50,7 +54,8 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
     away_us = stream.pick((until_rest_us, cast.timeout_us * stream.between(1, 6)))
     faults: list[Fault] = [Isolate(node=victim, at=at_us, for_=away_us)]
     during: dict[str, Any] = {"at": at_us, "for_": away_us + cast.timeout_us * stream.between(2, 8)}
-    if cast.protocol.opaque:  # it promises no way back, so there is no deadline to wait for
+    # A protocol whose messages can't be read promises no way to catch up, and so has no deadline.
+    if cast.protocol.opaque:
         return scenario, [*faults, Partition(groups=((victim,),), bridge=(source,), **during)]
 
     deadline_us = intervals_per_step(len(cast.ids)) * scenario.consensus.status_interval
@@ -58,10 +63,12 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
     forgeries = _forgeries(draw, victim, tuple(others)) if stream.chance(PPM // 2) else []
     needs_state = stream.chance(PPM * 2 // 3)
     has_one_source = "mangle" not in kinds or stream.chance(PPM * 2 // 3)
+    # Either only the ``bridge`` reaches the victim, or types of message are withheld, or both.
     if has_one_source:
         bridge = draw.ordered([source, *(id_ for fault in forgeries for id_ in fault.selectors())])
         faults.append(Partition(groups=((victim,),), bridge=bridge, **during))
     if "mangle" in kinds and (not has_one_source or stream.chance(PPM // 2)):
+        # BY_BLOCKS and BY_STATE are the message types of each way to catch up.
         spare = BY_BLOCKS - BY_STATE if needs_state else BY_STATE - BY_BLOCKS
         lost = (*cast.protocol.agreement, Checkpoint.TYPE)
         lost += tuple(sorted(spare)) if stream.chance(PPM // 2) else ()

@@ -1,7 +1,8 @@
-"""Draws a loss of the quorum that lasts hundreds of time-outs.
+"""Draws a loss of the quorum that lasts hundreds of time-outs, for a random search.
 
-Other faults end after a few time-outs. In a long outage all back-offs reach their limits, and the
-simulator skips time while requests wait, which moves the timers and time stamps of every node.
+Other faults end after a few time-outs. In a long outage all back-offs reach their limits. The
+simulator then also skips idle time while requests wait, which moves the timers and time stamps of
+every node.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from scenarios.faults import FAULTS
 from scenarios.schema import Scenario
 
 CHANCE: Final = 100_000
-"""Probability (ppm) of such an outage, in the few runs in which it can be skipped."""
+"""Probability (ppm) of such an outage, in the few runs whose idle time can be skipped."""
 TIMEOUTS: Final = 512
 """The length of the outage, in time-outs. Skipping begins after about 200."""
 
@@ -41,7 +42,8 @@ def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
     # Doubled time-outs may delay the recovery by twice the outage, and it must still be judged.
     duration_us = scenario.duration + 4 * length_us
     longer = replace(scenario, duration=duration_us, faults=(*scenario.faults, outage))
-    return scenario if is_long(longer) else longer  # ``bursts`` places the faults of long runs
+    # The module ``bursts`` places the faults of long runs, so this run must not become one.
+    return scenario if is_long(longer) else longer
 
 
 def _may_be_skipped(scenario: Scenario) -> bool:

@@ -1,4 +1,5 @@
-"""Draws the permanent loss of a leader, for protocols that hide their timers."""
+"""Draws the permanent loss of a leader, for a random search of an *opaque* protocol: one whose
+messages and timers the simulator can't read."""
 
 from __future__ import annotations
 
@@ -15,8 +16,9 @@ LOSS_CHANCE: Final = 200_000
 def draw_lost_leader(draw: Draw) -> list[Fault]:
     """Sometimes crash or cut off the leader for good, and at times its successors too.
 
-    The progress bound of an opaque protocol is longer than any temporary fault, so a protocol that
-    waits for its leader to return would pass without this. The fault budget keeps a quorum.
+    The liveness check gives an opaque protocol more time than any temporary fault lasts. Without a
+    permanent loss, a protocol that just waits for its leader to return would pass. At most f
+    validators are lost, so a quorum remains.
     """
     stream, cast = draw.stream, draw.cast
     kinds = [kind for kind in ("crash", "isolate") if kind in drawn_kinds(draw.model)]

@@ -1,4 +1,9 @@
-"""Draws obstacles to the return of a lagging validator. All of them end."""
+"""Draws temporary faults that hinder a lagging validator (the *laggard*) while it catches up.
+
+The laggard fetches a checkpoint's state in *pieces* from its honest peers, the *sources*, and then
+the blocks after it. Each private function draws one obstacle, and its docstring says what then
+happens. A ``Mangle`` fault drops or delays the messages that it selects.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +23,7 @@ class Absence(NamedTuple):
 
     laggard: str
     deserters: tuple[str, ...]
+    """The f peers that later stop voting."""
     sources: tuple[str, ...]
     """The honest peers."""
     at_us: int
@@ -45,7 +51,8 @@ def _slow_pieces(draw: Draw, absence: Absence) -> list[Fault]:
 
 
 def _lapsed_lease(draw: Draw, absence: Absence) -> list[Fault]:
-    """The sources hear nothing of the laggard for so long that they may drop its target."""
+    """The sources hear nothing from the laggard for so long that they may discard the state that it
+    is fetching, which they keep only for ``LEASE_INTERVALS``."""
     during = _in_transfer(draw, absence, LEASE_INTERVALS + 2)
     return [Mangle(from_=(absence.laggard,), drop=True, **during)]
 
@@ -57,7 +64,8 @@ def _crash(draw: Draw, absence: Absence) -> list[Fault]:
 
 
 def _no_proof(draw: Draw, absence: Absence) -> list[Fault]:
-    """The laggard learns of states from single CHECKPOINTs, often fewer than a quorum."""
+    """The laggard gets no proofs of checkpoints, and so learns of states only from single
+    CHECKPOINTs, often fewer than a quorum."""
     length_us = draw.cast.timeout_us * draw.stream.between(3, 8)
     lost: dict[str, Any] = {"to": (absence.laggard,), "at": absence.until_us, "for_": length_us}
     return [Mangle(type="state-proof", drop=True, **lost)]

@@ -1,7 +1,11 @@
 """Draws observers, and faults of the nodes without a vote: observers and clients.
 
-They are added to a scenario whose other faults are drawn already, from streams of their own. All
-these faults end, and only a validator that forges proofs counts against f.
+A *full* observer executes every block. A *light* observer only asks validators for proofs of
+checkpoints, balances and receipts, which a Byzantine validator may forge. A *change* names one
+alteration of a message field; each dot in its name is one level of nesting.
+
+All this is added to a scenario whose other faults are drawn already, from separate random streams.
+All these faults end, and only a validator that forges proofs counts against f.
 """
 
 from __future__ import annotations
@@ -34,6 +38,7 @@ from scenarios.support.rng import PPM, Stream
 from scenarios.values.client_ids import client_id
 
 FAULT_ON: Final = "fault-on:"
+"""The prefix of the names under which a search counts the kinds of node that its faults hit."""
 NODE_KINDS: Final = ("validator", "client", "observer", "light-observer")
 """The kinds of node that a fault can hit. An ``observer`` is a full one."""
 FULL: Final = "follower"
@@ -45,8 +50,8 @@ CLIENT_CHANCE: Final = 250_000
 """Probabilities (ppm) that a run has a full observer, a light one, or faults of clients. The last
 two are doubled if the validator set changes, which these nodes must follow through proofs."""
 LATE_CHANCE: Final = 200_000
-"""Probability (ppm) that an observer starts after the traffic, when blocks may be pruned and its
-committee replaced."""
+"""Probability (ppm) that an observer starts after the traffic, when blocks may have been pruned and
+the validator set replaced."""
 SHORT_TRUST_CHANCE: Final = 250_000
 """Probability (ppm) that a light observer trusts a checkpoint for only a few time-outs."""
 KINDS: Final = ("crash", "crash", "restart", "power-loss", "isolate", "pause")
@@ -57,7 +62,8 @@ FORGED_COPIES: Final = 12
 """The number of altered copies that accompany a proof. The first to arrive counts, so their order
 is random too."""
 FORGED_ANSWERS_CHANCE: Final = 500_000
-"""Probability (ppm) that a run with a light observer and a Byzantine validator gets others."""
+"""Probability (ppm) that a run with a light observer and a Byzantine validator gets
+``FURTHER_OBSERVERS`` more light observers."""
 FURTHER_OBSERVERS: Final = 8
 _Types = tuple[type[Message], ...]
 _LIGHT_PROOFS: Final[_Types] = (StateProof, Headers, BalanceProof, *[ReceiptProof] * 3)
@@ -74,8 +80,10 @@ def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
     """Name the kinds of node that the scenario's faults select, such as ``fault-on:client``."""
     operators = (client_id(node.id, [node.id]) for node in ledger_nodes(scenario))
     kinds = dict.fromkeys((*client_targets(scenario), *operators), "client")
-    kinds |= {it.id: "light-observer" if it.light else "observer" for it in scenario.observers}
-    hit = {kinds.get(it, "validator") for fault in scenario.faults for it in fault.selectors()}
+    kinds |= {
+        node.id: "light-observer" if node.light else "observer" for node in scenario.observers
+    }
+    hit = {kinds.get(name, "validator") for fault in scenario.faults for name in fault.selectors()}
     return tuple(FAULT_ON + kind for kind in NODE_KINDS if kind in hit)
 
 
@@ -94,7 +102,9 @@ def _takes_observers(base: Scenario) -> bool:
         and taken.isdisjoint((FULL, LIGHT))
         and not any(fault.is_outage() and fault.length_us() is None for fault in base.faults)
         and not any(
-            name.startswith(("role:", "city:")) for it in base.faults for name in it.selectors()
+            name.startswith(("role:", "city:"))
+            for fault in base.faults
+            for name in fault.selectors()
         )
     )
 
@@ -102,6 +112,7 @@ def _takes_observers(base: Scenario) -> bool:
 def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario:
     """Sometimes add observers to a scenario drawn from ``base``, and faults of them and clients."""
     stream, kinds = draw.stream, [kind for kind in KINDS if kind in drawn_kinds(draw.model)]
+    # ``draw.changes`` are the drawn changes of the validator set.
     odds = 2 if draw.changes else 1
     added: list[Observer] = []
     city = stream.pick(scenario.validators).city
@@ -113,6 +124,7 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
             light = replace(light, max_age=draw.cast.timeout_us * stream.between(1, 4))
         added.append(light)
     scenario = replace(scenario, observers=(*scenario.observers, *added))
+    # Each observer may start late, and has up to two outages.
     faults: list[Fault] = []
     for kind, nodes in ("observer", followers), ("light-observer", light_observers):
         for node in nodes(scenario) if kinds else ():
@@ -175,14 +187,22 @@ def _left_to(draw: Draw, forgers: Collection[str], lights: tuple[str, ...]) -> F
 def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
     """Pick up to three random accounts or parties for a light observer to watch."""
     accounts = merged(scenario).accounts
-    names = sorted({name for it in accounts if it.balance for name in (it.id, it.owner) if name})
+    names = sorted(
+        {
+            name
+            for account in accounts
+            if account.balance
+            for name in (account.id, account.owner)
+            if name
+        }
+    )
     names += plain_clients(scenario)
     return tuple(sorted(stream.sample(names, min(len(names), stream.between(1, 3)))))
 
 
 def honest_clients(scenario: Scenario) -> list[str]:
     """The honest clients whose parties own an account or send plain requests."""
-    owners = {*(it.owner for it in merged(scenario).accounts), *plain_clients(scenario)}
+    owners = {*(account.owner for account in merged(scenario).accounts), *plain_clients(scenario)}
     owners -= hostile_parties(scenario)
     return [node for node, party in client_targets(scenario).items() if party in owners]
 
@@ -194,8 +214,10 @@ def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> li
     fields: dict[str, Any] = {"nodes": nodes}
     fields["downtime" if kind == "restart" else "for_"] = draw.length_us()
     if stream.chance(PPM // 2):
-        event, most = stream.pick(tuple(_EVENTS[node_kind].items()))
-        fields["when"] = When(event=event, node=stream.pick(nodes), count=stream.between(1, most))
+        event, max_count = stream.pick(tuple(_EVENTS[node_kind].items()))
+        fields["when"] = When(
+            event=event, node=stream.pick(nodes), count=stream.between(1, max_count)
+        )
     else:
         fields["at"] = stream.pick((draw.moment_us(), 1 + stream.below(draw.cast.busy_us)))
     if node_kind == "light-observer":  # it has no disk
@@ -217,7 +239,8 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
     if set(known).isdisjoint(FORGERS):
         return []
     types = _LIGHT_PROOFS if has_light else _CLIENT_PROOFS
-    byzantine = dict.fromkeys(it.selectors()[0] for it in drawn if it.kind == BYZANTINE)
+    byzantine = dict.fromkeys(fault.selectors()[0] for fault in drawn if fault.kind == BYZANTINE)
+    # With light observers, half of the runs may make further validators Byzantine.
     may_add = draw.model.byzantine and BYZANTINE in drawn_kinds(draw.model)
     may_add = may_add and stream.chance(PPM // 2)
     if has_light and may_add and not byzantine and (forger := draw.forger(draw.cast.ids)):
@@ -235,7 +258,7 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
                 ByzantineFault(node=node, behaviour="false-proofs", chance=PPM, **options)
             )
         elif "wrong-field" in known:
-            depth = stream.pick((1, 1, 2, 9))  # nested fields are many
+            depth = stream.pick((1, 1, 2, 9))  # mostly shallow, or nested fields would dominate
             changes = [name for name in changes_of(kind) if name.count(".") <= depth]
             some = tuple(stream.sample(changes, FORGED_COPIES))
             faults.append(ByzantineFault(node=node, behaviour="wrong-field", changes=some))

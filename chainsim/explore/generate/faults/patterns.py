@@ -1,4 +1,9 @@
-"""Generates coordinated groups of faults that would rarely coincide by chance."""
+"""Generates coordinated groups of faults that would rarely coincide by chance, for a random search.
+
+The patterns are power cuts while files are compacted, losses of messages in the first views, and
+validators that leave one after another. A ``Mangle`` fault drops the messages that it selects, and
+``at=1`` means from the first microsecond. ``cast`` has the validators and the length of a time-out.
+"""
 
 from __future__ import annotations
 
@@ -29,9 +34,9 @@ OFTEN: Final = 1
 OUTAGE_CHANCE: Final = 60_000
 """Probability (ppm) that a run has power cuts during compaction."""
 _CHECKPOINTS: Final = 4
-"""The last checkpoint that a power cut may wait for, in a run of explore-base."""
+"""The latest checkpoint that a power cut may wait for, chosen for a run of ``explore-base``."""
 _TIMEOUTS: Final = 8
-"""Duration of torn writes after the fault window, in time-outs."""
+"""The number of time-outs for which writes still tear after the last timed fault may begin."""
 VIEWS: Final = (2, 4)
 """Minimum and maximum number of initial views with message loss."""
 RIVALS_CHANCE: Final = 300_000
@@ -58,7 +63,9 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
         return []
     lasts_us = last_beginning_us(cast, model) + _TIMEOUTS * cast.timeout_us
     faults: list[Fault] = [TornWrite(nodes=cast.ids, at=1, for_=lasts_us)]
-    if stream.chance(PPM // 2) and cast.protocol.links != "ordered":  # rewritten files must last
+    # Sometimes drop CHECKPOINTs for a while, so that the rewritten files are not replaced again
+    # soon.
+    if stream.chance(PPM // 2) and cast.protocol.links != "ordered":
         begins = When(event="checkpoint-stable", count=stream.between(1, len(cast.ids) * 2))
         length_us = cast.timeout_us * stream.between(1, 6)
         faults.append(Mangle(type="checkpoint", drop=True, when=begins, for_=length_us))
@@ -66,12 +73,12 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
         count = stream.between(1, len(cast.ids))
         hit = sorted(stream.sample(cast.ids, count), key=cast.ids.index)
         event = stream.pick(("checkpoint-stable", "checkpoint-stable", "committed", "executed"))
-        most = _CHECKPOINTS * (1 if event == "checkpoint-stable" else 3)
+        max_count = _CHECKPOINTS * (1 if event == "checkpoint-stable" else 3)
         node = stream.pick(hit)
         cut = PowerLoss(
             nodes=tuple(hit),
             boundary=stream.pick(("written", "written", "synced")),
-            when=When(event=event, node=node, count=stream.between(1, most)),
+            when=When(event=event, node=node, count=stream.between(1, max_count)),
             for_=cast.timeout_us * stream.between(1, 8) // 8,
         )
         faults.append(cut)
@@ -98,10 +105,12 @@ def draw_rounds(draw: Draw) -> list[Fault]:
     few: tuple[str, ...] = ()
     for view in range(stream.between(*VIEWS)):
         lost: dict[str, Any] = {"view": view, "drop": True, "at": 1, "for_": length_us}
+        # Some validators miss this view: they can't send, can't receive, or both.
         if view and stream.chance(700_000):
             absent = few if few and stream.chance(700_000) else draw.some(draw.cast.f)
             for end in stream.pick((("from_", "to"), ("from_", "to"), ("from_",), ("to",))):
                 faults.append(Mangle(**{**lost, end: absent}))
+        # One type of message reaches only a few validators, which so get further than the rest.
         if stream.chance(850_000):
             few = draw.some(draw.cast.f + 1)
             rest = tuple(id_ for id_ in draw.cast.ids if id_ not in few)
@@ -132,11 +141,11 @@ def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fau
     unheard = draw.ordered(stream.sample(without(draw.cast.leaders[2], *few), draw.cast.f))
     deciding = unheard[: 1 if gap else stream.below(2)]
     return [
-        lose(0, type=votes[0], sequence=gap, to=without(*few)),
+        lose(0, type=votes[0], sequence=gap, to=without(*few)),  # only ``few`` prepare in view 0
         lose(1, from_=few),
         lose(1, to=few),
-        lose(1, type=votes[-1], to=without(*deciding)),
-        lose(2, from_=unheard),
+        lose(1, type=votes[-1], to=without(*deciding)),  # only ``deciding`` commit in view 1
+        lose(2, from_=unheard),  # so that view 2's quorum must include ``few``
     ]
 
 
@@ -159,6 +168,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
         draw.changes.append((JOINS, JOINER))
         faults.append(AddValidator(node=JOINER, at=at_us))
     honest = [id_ for id_ in removable(draw) if id_ not in draw.hostile]
+    # The first leader leaves either first or last.
     honest.sort(key=lambda id_: id_ != draw.cast.leaders[0])
     leader, rest = honest[:1], honest[1:]
     stream.shuffle(rest)
@@ -189,6 +199,6 @@ def draw_double_departures(draw: Draw, drawn: list[Fault]) -> list[Fault]:
         if victim in draw.cast.firms and stream.chance(DOUBLE_CHANCE):
             gap_us = 2 * draw.cast.timeout_us >> stream.below(8)
             at_us = max(1, (fault.at or 0) + stream.between(0, 2 * gap_us) - gap_us)
-            other = LEAVING[fault.kind == LEAVING[0]]
+            other = LEAVING[1] if fault.kind == LEAVING[0] else LEAVING[0]
             faults.append(FAULTS[other](**departure(draw, other, victim, at_us)))
     return faults

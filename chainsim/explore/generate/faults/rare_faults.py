@@ -1,7 +1,11 @@
 """Draws occasional extra faults: clock errors, malicious clients, divergence and outsiders.
 
-They are drawn last, from a stream of their own. So they don't change the other faults of a seed,
-and most seeds have none of them.
+A validator *diverges* if it computes a wrong state. An *outsider* is no validator, but sends votes
+in a validator's name or with a key that has been retired. A clock that is off by more than the
+drift bound (``CLOCK_DRIFT_US``) makes its validator count as Byzantine.
+
+These faults are drawn last, from a random stream of their own. So they don't change the other
+faults of a seed, and most seeds have none of them.
 """
 
 from __future__ import annotations
@@ -46,17 +50,20 @@ LOCKED_OUT: Final = PPM // 2
 """Probability (ppm) that the authorities replace the attacker's key during the attack. That leaves
 requests that can never execute."""
 UNOWNED_KEY: Final = "00" * 31 + "01"
+"""The public key that replaces the attacker's; no party has its private key."""
 MAX_CLOCKS: Final = 3
+"""The maximum number of clock faults in one run."""
 TOLERATED_US: Final = CLOCK_DRIFT_US // 2
 """A tolerated error of a clock; even two clocks that are wrong in opposite ways stay within the
 bound."""
 FAR_US: Final = (600_000, 3_000_000, 60_000_000)
 """Errors of a clock that exceed the bound."""
 RATES: Final = (PPM // 20, PPM // 3, 3 * PPM, 20 * PPM)
-"""Rates of a clock that exceeds the bound."""
+"""Speeds (ppm of the true speed) of a clock that exceeds the bound."""
 
 
 def _step(draw: Draw) -> dict[str, Any]:
+    """Draw the fields of a fault that puts clocks off by a fixed amount."""
     sign = 1 if draw.stream.chance(PPM // 2) else -1
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
         return {**draw.make_byzantine(), "by": sign * draw.stream.pick(FAR_US)}
@@ -65,9 +72,11 @@ def _step(draw: Draw) -> dict[str, Any]:
 
 
 def _drift(draw: Draw) -> dict[str, Any]:
+    """Draw the fields of a fault that makes clocks run fast or slow."""
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
         return {**draw.make_byzantine(), "rate": draw.stream.pick(RATES)}
     length_us = draw.length_us()
+    # The error that builds up during the fault must stay tolerable.
     off_ppm = min(PPM // 2, TOLERATED_US * PPM // length_us)
     rate = PPM + (off_ppm if draw.stream.chance(PPM // 2) else -off_ppm)
     return {"nodes": draw.some(len(draw.cast.ids)), "rate": rate, "for_": length_us}
@@ -86,8 +95,8 @@ RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER, CHANGE_VIEW)
 RETIRING: Final = ("remove-validator", "revoke-licence", "rotate-key", "proactive-recovery")
 """The faults after which a key may no longer vote."""
 LINGERING: Final = 32
-"""The most time-outs for which a retired key goes on voting. Each attempt interrupts the skipping
-of idle time, and later ones are too far apart to meet an open proposal."""
+"""The maximum number of time-outs for which a retired key goes on voting. Each attempt interrupts
+the skipping of idle time, and later ones are too far apart to meet an open proposal."""
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:
@@ -134,8 +143,11 @@ def with_outsider(draw: Draw, faulty: Scenario) -> Scenario:
 
 
 def _periods_of_former_keys(times_us: list[int], cast: Cast) -> list[tuple[int, int]]:
-    """The beginning and end of each period in which keys vote that retire at ``times_us``, which
-    are in order. It lasts until the business is over, but at most ``LINGERING`` time-outs."""
+    """The (start, end) of each period in which the outsider votes with retired keys.
+
+    ``times_us`` are the sorted times at which keys retire. A period lasts until the traffic is
+    over, but at most ``LINGERING`` time-outs. Periods that overlap are merged.
+    """
     periods: list[tuple[int, int]] = []
     for at_us in times_us:
         over_us = max(times_us[-1], cast.busy_us) + AFTERMATH * cast.timeout_us
@@ -161,6 +173,7 @@ def draw_clock(draw: Draw, kind: str) -> Fault:
 
 
 def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
+    """Draw an attack of the malicious client."""
     length_us, acts = draw.length_us(), draw.stream.pick(ACTS)
     at_us, calm_us = draw.moment_us(), draw.cast.busy_us + CALM * draw.cast.timeout_us
     if draw.stream.chance(PPM // 2) and calm_us + length_us < duration_us // 2:
@@ -210,7 +223,7 @@ def _last_transfer(scenario: Scenario, attack: Fault) -> tuple[Transfers, ...]:
     """
     cast = cast_of(scenario)
     at_us = (attack.at or 0) + (attack.for_ or 0) + AFTERMATH * cast.timeout_us
-    usual = [each for each in scenario.workload if isinstance(each, Transfers)]
+    usual = [workload for workload in scenario.workload if isinstance(workload, Transfers)]
     if not usual or not cast.busy_us < at_us < scenario.duration // 2:
         return ()
     return (msgspec.structs.replace(usual[0], rate=1, start=at_us, stop=at_us + 1),)

@@ -1,8 +1,10 @@
-"""Draws reconfigurations: joins, removals, licence revocations, key rotations and recovery.
+"""Draws faults that change the validator set or its keys: joins, removals, licence revocations, key
+rotations and proactive recovery (rebooting validators in turn).
 
 Changes that the ledger must refuse (PBFT rules 26 to 28) are drawn too, such as overlapping changes
-or a set of three. Changes that the loader rejects are not. The Byzantine budget holds in every
-validator set that the run can reach.
+or a set of three. Changes that would make the scenario invalid are not. ``draw.budget``, the number
+of validators that may still become Byzantine, shrinks with f, so that it holds in every validator
+set that the run can reach.
 """
 
 from __future__ import annotations
@@ -98,6 +100,7 @@ DRAWERS: Final = {
     "rotate-key": rotate,
     "proactive-recovery": recover,
 }
+"""For each fault kind, the function that draws the keyword arguments of such a fault."""
 
 
 def tolerated(n: int, leaving: int) -> int:
@@ -121,8 +124,8 @@ def without_idle_observers(scenario: Scenario) -> Scenario:
     named |= {id_ for fault in scenario.faults for id_ in getattr(fault, "receivers", ())}
     named |= {id_ for _, via in stated_routes(scenario) if isinstance(via, tuple) for id_ in via}
     named |= {id_ for _, id_ in addressed_steps(scenario)}
-    kept = tuple(observer for observer in scenario.observers if observer.id in named)
-    return msgspec.structs.replace(scenario, observers=kept)
+    needed = tuple(observer for observer in scenario.observers if observer.id in named)
+    return msgspec.structs.replace(scenario, observers=needed)
 
 
 def with_licences(scenario: Scenario) -> Scenario:
@@ -131,6 +134,7 @@ def with_licences(scenario: Scenario) -> Scenario:
     if not firms:
         return scenario
     known = {party.id: PARTY_ROLES.get(party.role or "") for party in merged(scenario).parties}
+    # The role "vasp" (virtual asset service provider) is that of a licensed exchange.
     new = [PartySpec(id=id_, role="vasp", licence="LICENSED") for id_ in firms if id_ not in known]
     if LICENSOR not in known.values():
         new.append(PartySpec(id=LICENSOR, role=LICENSOR))

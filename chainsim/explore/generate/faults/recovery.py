@@ -1,7 +1,10 @@
-"""Draws crashes directly after rare events, and membership changes that overlap.
+"""Draws crashes directly after rare events, and membership changes that overlap, for a random
+search.
 
-Log compaction, snapshot installation and the end of an epoch are too rare and too short for timed
-faults. Each pattern here provokes its event, and crashes validators when it occurs.
+Log compaction, the installation of a snapshot and the end of an epoch (a change of the validator
+set) are too rare and too short for faults at random times to hit. Each *pattern* here provokes one
+of these events, and crashes validators when it occurs. It takes the checkpoint interval, even if it
+has no use for it.
 """
 
 from __future__ import annotations
@@ -38,6 +41,8 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     kinds = set() if draw.cast.protocol.opaque else set(drawn_kinds(draw.model))
     patterns = [pattern for pattern, needs in _PATTERNS if needs <= kinds]
     if not patterns or len(draw.cast.ids) < 2 or not draw.stream.chance(CHANCE):
+        # A run without one of these patterns may get a disturbed state transfer or a lagging
+        # validator.
         scenario, faults = draw_transfer(draw, scenario)
         return (scenario, faults) if faults else draw_laggard(draw, scenario)
     consensus = scenario.consensus
@@ -58,7 +63,8 @@ def _compaction(draw: Draw, interval: int) -> list[Fault]:
     }
     lost = stream.pick(cast.protocol.agreement)
     victims = draw.ordered(stream.sample(cast.ids, stream.between(1, len(cast.ids))))
-    moves = cast.protocol.moves[:1] if stream.chance(PPM * 2 // 3) else ()  # no next view either
+    # Mostly drop the requests for a view change too, so that no new view resolves the stall.
+    moves = cast.protocol.moves[:1] if stream.chance(PPM * 2 // 3) else ()
     return [
         *(Mangle(type=move, drop=True, **during) for move in moves),
         Mangle(type="checkpoint", sequence=sequence, delay=delay_us, **during),
@@ -74,7 +80,7 @@ def _installation(draw: Draw, interval: int) -> list[Fault]:
     victim = stream.pick(draw.cast.ids)
     at_us = 1 + stream.below(timeout_us)
     away_us = draw.begin_us + timeout_us * stream.between(0, 4)
-    # Once the snapshot is durable, and blocks may follow it.
+    # A later crash comes once the snapshot is durable, and blocks may have followed it.
     later_us = at_us + away_us + timeout_us * stream.between(4, 16) // 4
     later = Crash(node=victim, at=later_us, for_=1 + timeout_us // 4)
     at_once = _crashes(draw, (victim,), "state-transferred") if stream.chance(PPM // 2) else []

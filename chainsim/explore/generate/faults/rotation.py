@@ -1,8 +1,9 @@
-"""Deals the attacks out to consecutive seeds, so that a short sweep tries all of them.
+"""Deals the attacks out to consecutive seeds, so that even a short search (*sweep*) tries all of
+them.
 
-Random draws leave some attacks out for hundreds of seeds. Here a fixed share of the seeds, evenly
-spaced, take the attacks in turn. A seed's turn follows from its number alone, so it is the same in
-every sweep.
+An *attack* is a Byzantine behaviour, such as equivocation. Random draws would leave some attacks
+out for hundreds of seeds. Here a fixed share of the seeds, evenly spaced, take the attacks in turn.
+A seed's turn follows from its number alone, so it is the same in every sweep.
 """
 
 from __future__ import annotations
@@ -23,8 +24,9 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
 AMONG_OTHER_KINDS: Final = 800_000
-"""The part (ppm) of the model's share of attacked seeds that remains if it has other faults too,
-because an attacker can mask their bugs. By default, all attacks then come within 48 seeds."""
+"""The factor (ppm) by which the share of attacked seeds shrinks if other kinds of fault are drawn
+too, because an attacker can mask the bugs that those expose. By default, all attacks still come
+within 48 seeds."""
 
 
 class Turn(msgspec.Struct, frozen=True):
@@ -35,7 +37,7 @@ class Turn(msgspec.Struct, frozen=True):
     share_ppm: int
     """The share of all seeds that have an attack."""
     model: FaultModel
-    """The fault model, with only those sizes that have room for the attack."""
+    """The fault model, with only those numbers of validators that have room for the attack."""
 
 
 def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
@@ -45,9 +47,10 @@ def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     if BYZANTINE not in kinds or "mangle" in excluded_kinds(protocol):
         return None
     known = possible(behaviours_of(model), protocol)
-    additions = drawn_as(Drawn.IN_ADDITION, known)  # these come with the others
+    additions = drawn_as(Drawn.IN_ADDITION, known)  # these only accompany other behaviours
     attacks = [name for name in known if name not in additions]
     sizes = model.sizes or (len(base.validators),)
+    # An attack by a coalition needs a set that tolerates at least two Byzantine validators.
     large_sizes = tuple(n for n in sizes if max_byzantine(n, protocol.fault_bound) > 1)
     of_coalitions = drawn_as(Drawn.IN_COALITION, coalition_behaviours(model, protocol))
     if large_sizes:
@@ -57,7 +60,7 @@ def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     share_ppm = model.byzantine
     if kinds != (BYZANTINE,):
         share_ppm = share_ppm * AMONG_OTHER_KINDS // PPM
-    # A seed has a turn if it raises the number of turns that are due, which is rounded up.
+    # The seeds below n have ceil(n * share) turns. A seed has a turn if it raises that number.
     turns_before = (seed * share_ppm + PPM - 1) // PPM
     if turns_before * PPM >= (seed + 1) * share_ppm:
         return Turn("", share_ppm, model)

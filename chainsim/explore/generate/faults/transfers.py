@@ -1,8 +1,9 @@
-"""Draws faults that disturb a state transfer.
+"""Draws faults that disturb a state transfer, in which a lagging validator fetches a checkpoint.
 
-A validator rarely lags by more than a window, and its transfer then takes one or two round trips,
-so independent faults almost never hit one. Here a validator is isolated under the smallest window,
-and the faults begin with its transfer.
+A validator needs a transfer only if it lags by more than the *window*, the number of blocks that
+may be agreed beyond the last checkpoint. That is rare, and a transfer takes only one or two round
+trips, so independent faults almost never hit one. Here a validator is isolated under the smallest
+window, and the faults begin with its transfer.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from scenarios.support.rng import PPM
 CHANCE: Final = 80_000
 """Probability (ppm) that a run has a disturbed transfer."""
 FORGER: Final = "bogus-state"
+"""The Byzantine behaviour that answers a state transfer with forged pieces."""
 
 
 def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
@@ -32,13 +34,16 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     overtaken by blocks. The returned scenario then has a window of two blocks."""
     stream, cast, kinds = draw.stream, draw.cast, set(drawn_kinds(draw.model))
     honest = [id_ for id_ in cast.ids if id_ not in draw.hostile]
+    # An opaque protocol's messages can't be read, so no fault could select those of a transfer.
     if cast.protocol.opaque or not {"isolate", "mangle"} <= kinds:
         return scenario, []
     if not cast.f or not honest or not stream.chance(CHANCE) or not may_shrink_windows(scenario):
         return scenario, []
     victim = stream.pick(honest)
+    # First the victim misses blocks for one to four time-outs, from near the start of the run.
     away_us = cast.timeout_us * stream.between(2, 8) // 2
     away: dict[str, Any] = {"at": 1 + stream.below(cast.timeout_us // 4 + 1), "for_": away_us}
+    # The other faults begin when the victim starts its transfer.
     during: dict[str, Any] = {
         "when": When(event="state-transfer-started", node=victim),
         "for_": cast.timeout_us * stream.between(2, 10),
@@ -57,6 +62,7 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
             Mangle(type="state", delay=cast.timeout_us, from_=draw.some(2), **during),
         )
         faults += [fault for fault in troubles if stream.chance(PPM // 2)]
+    # Byzantine validators may also serve forged pieces, which with SHAPE are malformed too.
     may_forge = BYZANTINE in kinds and FORGER in behaviours_of(draw.model)
     sources = tuple(id_ for id_ in honest if id_ != victim)
     if may_forge and (forger := draw.forger(sources)):

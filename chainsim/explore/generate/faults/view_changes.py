@@ -1,8 +1,8 @@
-"""Draws requested view changes, and messages that are held back across them.
+"""Draws faults that order validators to change their view, and that hold messages back meanwhile.
 
-A time-out ends a view only after everything in it has stopped. A request ends it at any step, so
-that the old view's messages meet those of the new one. These are the test kit's ``change_view``
-and ``hold``.
+A time-out ends a view only after everything in it has stopped. A requested change ends it at any
+step, so that the old view's messages meet those of the new one. Users' tests cause the same faults
+with the test kit's ``change_view`` and ``hold``.
 """
 
 from __future__ import annotations
@@ -32,6 +32,8 @@ def draw_view_changes(draw: Draw) -> list[Fault]:
         return [ChangeView(nodes=_callers(draw), when=draw.trigger({}))]
     held = None
     if "mangle" in drawn_kinds(draw.model) and stream.chance(HOLD_CHANCE):
+        # The type to hold is a step of the normal case (``agreement``) or of a view change
+        # (``moves``).
         held = stream.pick((*protocol.agreement, *protocol.moves))
     return requests_across_hold(draw, held)
 
@@ -56,7 +58,8 @@ def requests_across_hold(draw: Draw, held: str | None) -> list[Fault]:
 
 
 def _callers(draw: Draw) -> tuple[str, ...]:
-    """Draw one validator, which nobody follows, or just enough to be followed, or all."""
+    """Draw the validators that ask for the view change: one, which is too few for others to join; f
+    + 1, which is just enough; or all."""
     ids = draw.cast.ids
     count = draw.stream.pick((1, draw.cast.f + 1, draw.cast.f + 1, len(ids)))
     return draw.ordered(draw.stream.sample(ids, count))

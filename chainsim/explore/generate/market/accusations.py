@@ -1,7 +1,10 @@
-"""Draws EVIDENCE: proofs against a Byzantine validator, and attempts to frame an honest one.
+"""Draws EVIDENCE transactions, which accuse a validator of misbehaviour and show its signed
+messages.
 
-The attempts use what an honest validator may sign, and what the Byzantine one forges in its name.
-The check ``authority`` objects if the ledger accepts one.
+Some are real proofs against a Byzantine validator, the *culprit*. The others try to frame an honest
+validator, with messages that it may rightly sign and messages that the culprit forges in its name.
+The check ``authority`` fails if the ledger accepts one of those. ``extremes`` adds all of them to
+runs of a ledger without a network.
 """
 
 from __future__ import annotations
@@ -37,7 +40,8 @@ def byzantine_validator(seed: int, committee: Committee) -> str | None:
 
 
 def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[tuple[int, Draft]]:
-    """Submit one accusation for each verdict that the protocol's verifiers can give, in any round.
+    """Yield (round of the plan, transaction): one accusation for each verdict that the protocol's
+    verifiers of evidence can give.
 
     There are thousands of candidates, most of which fail the same test. A verifier that lacks a
     test gives a verdict of its own, so the candidate that exposes it is always among those sent.
@@ -48,13 +52,15 @@ def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[t
         return
     verifier = plan.context.keys.scheme.verifier()
     rules = protocol.evidence_rules(genesis.hash, genesis.committee, None, genesis.window, verifier)
-    alike: dict[tuple[str, str], list[Misbehaviour]] = {}
-    for each in _candidates(protocol, plan, culprit):
-        alike.setdefault((each.culprit, _verdict_on(each, rules)), []).append(each)
-    for (accused, _), candidates in alike.items():
+    by_verdict: dict[tuple[str, str], list[Misbehaviour]] = {}
+    for accusation in _candidates(protocol, plan, culprit):
+        key = accusation.culprit, _verdict_on(accusation, rules)
+        by_verdict.setdefault(key, []).append(accusation)
+    for (accused, _), candidates in by_verdict.items():
         for _ in range(2 if accused == culprit else 1):  # the ledger must refuse a second proof
             proof = encode(stream.pick(candidates))
             body = tx.Evidence(misbehaviour=proof, propose_removal=bool(stream.bits(1)))
+            # The central bank (``sbp``) sends the accusation.
             yield stream.below(len(plan.rounds)), Draft(plan.participants.sbp, body)
 
 
@@ -75,12 +81,13 @@ def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[
     honest = committee.ids[0] if first_leader == culprit else first_leader
     lies = history(culprit, signer=culprit, lies=True)
     for accused in (honest, culprit):
-        true = history(accused, signer=accused, lies=False)
-        messages = (*true, *history(accused, signer=culprit, lies=True))
+        truthful = history(accused, signer=accused, lies=False)
+        messages = (*truthful, *history(accused, signer=culprit, lies=True))
         for kind, first, second in product(protocol.evidence, messages, messages):
             yield Misbehaviour(kind, accused, first, second)
-        yield Misbehaviour(UNKNOWN, accused, true[0], true[0])
-        yield Misbehaviour("conflicting-checkpoint", accused, true[0], lies[0])
+        # Add malformed accusations, such as one of an unknown kind.
+        yield Misbehaviour(UNKNOWN, accused, truthful[0], truthful[0])
+        yield Misbehaviour("conflicting-checkpoint", accused, truthful[0], lies[0])
         if protocol.opens and protocol.shows_messages:
             yield from _new_views(protocol.opens, plan, accused, culprit)
     yield Misbehaviour("conflicting-checkpoint", UNKNOWN, lies[0], lies[1])
@@ -91,9 +98,12 @@ def _history(
 ) -> list[Message]:
     """The messages of a validator that commits block 1 in view 0, and block 2 in view 1.
 
-    With ``lies``, they name other blocks, and the view changes omit what was prepared. Either
-    history alone has no two conflicting votes.
+    They bear the name of ``sender`` and the signature of ``signer``. With ``lies``, they name other
+    blocks, and the view changes omit what was prepared. Either history alone has no two conflicting
+    votes.
     """
+    # Every message begins with (chain, epoch, sender). A vote goes on with view, sequence and
+    # digest.
     head, sign = (plan.genesis.hash, 0, sender), _signing(plan, signer)
     first, second = (digest_of("block", sequence, lies) for sequence in (1, 2))
     messages: list[Message] = [Checkpoint(*head, 1, first), Checkpoint(*head, 2, second)]
@@ -104,8 +114,8 @@ def _history(
             messages += (vote(*head, 0, 1, first), vote(*head, 1, 2, second))
         if protocol.family == "qbft":
             round_change: Any = protocol.changes[0]
-            shown = (None, b"") if lies else (0, first)
-            messages.append(round_change(*head, 1, 1, *shown))
+            round_and_digest = (None, b"") if lies else (0, first)
+            messages.append(round_change(*head, 1, 1, *round_and_digest))
         else:
             prepared = () if lies else (PreparedCertificate(proposal, ()),)
             messages += (ViewChange(*head, 1, 0, (), prepared), ViewChange(*head, 2, 2, (), ()))
@@ -115,20 +125,21 @@ def _history(
 def _new_views(
     opens: Opens, plan: Plan, accused: NodeId, culprit: NodeId
 ) -> Iterator[Misbehaviour]:
-    """Call a correct NEW-VIEW of PBFT bogus, with its own, too few, foreign or forged proofs. Only
-    the first leader leads its view."""
+    """Accuse a correct NEW-VIEW of PBFT of being bogus; ``opens`` builds that message. The proofs
+    are its own VIEW-CHANGEs, too few of them, or include one of another view or a forged one."""
     chain, committee = plan.genesis.hash, plan.genesis.committee
+    # The leaders take turns, so the leader of view 0 also leads this view.
     view = 3 * len(committee.leaders)  # later than all of ``_history``
     unsigned = [ViewChange(chain, 0, id_, view, 0, (), ()) for id_ in committee.ids[1:]]
-    changes = [_signing(plan, it.sender)(it) for it in unsigned[: committee.quorum]]
+    changes = [_signing(plan, change.sender)(change) for change in unsigned[: committee.quorum]]
     if len(changes) < committee.quorum:
         return
     *others, last = changes
-    foreign = _signing(plan, last.sender)(replace(last, view=view + 1))
+    of_other_view = _signing(plan, last.sender)(replace(last, view=view + 1))
     forged = _signing(plan, committee.ids[0])(last)
     for signer in dict.fromkeys((accused, culprit)):
         message = opens((chain, 0, accused), view, changes, _signing(plan, signer))
-        for proofs in (changes, others, (*others, foreign), (*others, forged)):
+        for proofs in (changes, others, (*others, of_other_view), (*others, forged)):
             yield Misbehaviour("bogus-new-view", accused, message, message, tuple(proofs))
 
 

@@ -1,7 +1,12 @@
 """Draws transactions of any type from their schemas, with values from a ledger's present state.
 
-Only the types and names of fields and the rows of roles.csv are used, so a new transaction type
-needs no code here. Unlike ``fields``, this aims at transactions that the ledger accepts.
+``probing`` tries these candidates out, and sends the interesting ones. The ledger's state consists
+of *entries*, each under a key such as ("account", "bank-a/cash"): a *kind*, followed by *names*. A
+field refers to the kind that its own name ends in, so ``cash_account`` gets the name of an account.
+
+Only the types and names of fields, and the table of who may send what (roles.csv), are used, so a
+new transaction type needs no code here. Unlike ``fields``, this module aims at transactions that
+the ledger accepts.
 """
 
 from __future__ import annotations
@@ -35,23 +40,28 @@ SYNONYMS: Final[dict[str, str]] = {
     **dict.fromkeys(("asset", "scope"), kinds.SERIES),
 }
 """The kind of entry that a field refers to, where the field's name doesn't end in that kind."""
-_ROWS: Final = {type_: [it for it in ROWS if it.transaction == type_] for type_ in tx.BODIES}
+_ROWS: Final = {type_: [row for row in ROWS if row.transaction == type_] for type_ in tx.BODIES}
+"""For each transaction type, the rows of roles.csv that say who may send and co-sign it."""
 
 
 class Candidates:
-    """Generates random transactions about chosen ledger entries. Probabilities are in tenths."""
+    """Generates random transactions about chosen ledger entries."""
 
     def __init__(self, preview: Preview, stream: Stream, times_us: Sequence[int]) -> None:
-        """``times_us`` are the times of the run's blocks."""
+        """``preview`` gives the ledger's state, and ``times_us`` are the times of the run's
+        blocks."""
         self._preview: Final = preview
         self._stream: Final = stream
         self._times_us: Final = times_us
         self._known: Final[defaultdict[str, list[Any]]] = defaultdict(list)
+        """The values that ``learn`` has seen, by the name of their field."""
         self._focus: list[tuple[str, Any]] = []
+        """The (field name, value) pairs in the entries that ``aim_at`` chose."""
         self._type, self._last, self._copies = "", "", 0
-        """Of the present draw: its type, its latest name, and the chance to copy a field."""
+        """The state of the present draw: the transaction's type, the name that was picked last, and
+        the chance (in tenths) that a field is copied from the model."""
         self._unnamed: list[str] = []
-        """The parts of the target that the transaction doesn't name yet."""
+        """The names in the target's key that the transaction doesn't use yet."""
         self._related: list[str] = []
         """The names that the transaction has so far, and the names in their entries."""
 
@@ -80,39 +90,48 @@ class Candidates:
         pick, genesis = self._stream.pick, self._preview.genesis
         rows = _ROWS[self._type]
         row = pick((rows[0], pick(rows)))
-        able = [it.id for it in genesis.parties if it.role in row.initiators]
-        able = able or [it.id for it in genesis.parties]
-        related = [it for it in self._related if it in able]
-        sender = pick(related if related and self._often(9) else able)
-        if not row.co_signers and self._often(8):
+        parties = genesis.parties
+        permitted = [party.id for party in parties if party.role in row.initiators]
+        permitted = permitted or [party.id for party in parties]
+        related = [name for name in self._related if name in permitted]
+        sender = pick(related if related and self._in_ten(9) else permitted)
+        if not row.co_signers and self._in_ten(8):
             return Draft(sender, body)
-        signers = [it.id for it in genesis.parties if it.role == row.co_signers] or [
-            it.id
-            for it in genesis.parties
-            if it.id in self._related or it.role in AUTHORITIES or it.id in genesis.committee
+        # If the row names no party's role, try the parties involved, authorities and validators.
+        signers = [party.id for party in parties if party.role == row.co_signers] or [
+            party.id
+            for party in parties
+            if party.id in self._related
+            or party.role in AUTHORITIES
+            or party.id in genesis.committee
         ]
-        return Draft(sender, body, tuple(it for it in signers if it != sender and self._often(9)))
+        cosigners = tuple(id_ for id_ in signers if id_ != sender and self._in_ten(9))
+        return Draft(sender, body, cosigners)
 
     def _struct(self, type_: inspect.StructType, model: object) -> Any:
+        """Build a struct whose fields are copied from ``model``, generated, or left out."""
         values = {}
         for field in type_.fields:
             old, kind = getattr(model, field.name, None), kind_of(self._type, field.name)
             names = self._assets() if field.name == "amount" else self._preview.names[kind]
-            is_aimed = any(it in names for it in self._unnamed)
-            if old and not is_aimed and self._often(self._copies) and _fits(field.type, old):
+            # A field that could name the target is never copied.
+            is_aimed = any(unused in names for unused in self._unnamed)
+            if old and not is_aimed and self._in_ten(self._copies) and _fits(field.type, old):
                 values[field.name] = old
                 for name, value in leaves(field.name, old):
                     self._relate(kind_of(self._type, name), value)
-            elif field.required or self._often(8 if old or is_aimed else 3):
+            elif field.required or self._in_ten(8 if old or is_aimed else 3):
                 values[field.name] = self._value(field.type, field.name, old)
         return type_.cls(**values)
 
     def _value(self, type_: inspect.Type, name: str, old: object) -> Any:
+        """Generate a value for the field ``name``; ``old`` is the model's value, if any."""
         pick, kind = self._stream.pick, kind_of(self._type, name)
         match type_:
+            # A string with a pattern, or of a kind without entries, refers to no existing entry.
             case inspect.StrType() if type_.pattern or not self._preview.names[kind]:
                 fresh = f"P{self._stream.bits(20)}"
-                return fresh if name == "id" and self._often(9) else self._reused(name, fresh)
+                return fresh if name == "id" and self._in_ten(9) else self._reused(name, fresh)
             case inspect.StrType():
                 return self._name(kind)
             case inspect.StructType() if type_.cls is tx.Money:
@@ -125,11 +144,11 @@ class Candidates:
                 return self._value(type_.types[0], name, old)
             case inspect.VarTupleType():
                 olds = old if old and isinstance(old, tuple) else (None,) * pick((1, 1, 2))
-                return tuple(self._value(type_.item_type, name, it) for it in olds)
+                return tuple(self._value(type_.item_type, name, item) for item in olds)
             case inspect.LiteralType():
                 return pick(type_.values)
             case inspect.BoolType():
-                return self._often(8)
+                return self._in_ten(8)
             case inspect.DateType():
                 day = self._preview.get(kinds.DAY)
                 today = day.date if day else self._preview.genesis.first_business_day
@@ -141,7 +160,7 @@ class Candidates:
     def _name(self, kind: str) -> str:
         """Pick the name of a ledger entry of ``kind``, usually not the previous field's name."""
         names = self._preview.names[kind]
-        others = {it: None for it in names if it != self._last} if self._often(7) else names
+        others = {name: None for name in names if name != self._last} if self._in_ten(7) else names
         self._last = self._among(others or names)
         self._relate(kind, self._last)
         return self._last
@@ -149,18 +168,20 @@ class Candidates:
     def _among(self, names: dict[str, None]) -> str:
         """Pick one of ``names``, preferring those related to the targeted ledger entries."""
         for name in self._unnamed:
-            if name in names and self._often(8):
+            if name in names and self._in_ten(8):
                 self._unnamed.remove(name)
                 return name
-        near = [it for it in self._related if it in names] if self._often(6) else []
-        if not near and self._often(7):
-            near = [it for _, it in self._focus if type(it) is str and it in names]
+        near = [name for name in self._related if name in names] if self._in_ten(6) else []
+        if not near and self._in_ten(7):
+            near = [value for _, value in self._focus if type(value) is str and value in names]
         return self._stream.pick(near or list(names))
 
     def _relate(self, kind: str, name: object) -> None:
+        """Mark as related a name, the names in its entry, and its accounts if it is a party."""
         if isinstance(name, str):
             entry = self._preview.get((kind, name))
-            self._related += (name, *(it for _, it in leaves("", entry) if type(it) is str))
+            self._related.append(name)
+            self._related += (value for _, value in leaves("", entry) if type(value) is str)
             self._related += self._preview.block.state.group(("accounts", name))
 
     def _assets(self) -> dict[str, None]:
@@ -172,35 +193,40 @@ class Candidates:
         pick, get = self._stream.pick, self._preview.get
         series = get((kinds.SERIES, asset))
         unit: int = series.denomination if series else pick((1, 10**4, 10**7))
-        if self._often(4):
+        if self._in_ten(4):
             return unit * pick((1, 1, 2, 3, 5))
-        balances = (get((kinds.BALANCE, it, asset)) for it in self._related)
-        held = next(filter(None, balances), NO_BALANCE)
-        exact = [held.free, held.frozen, held.free + held.frozen, held.total]
-        if held.pledged:
-            exact.append(held.total - held.pledged)
-        if not held.total or self._often(3):
-            exact = [it for name, it in self._focus if type(it) is int and "_" not in name]
+        balances = (get((kinds.BALANCE, account, asset)) for account in self._related)
+        balance = next(filter(None, balances), NO_BALANCE)
+        exact = [balance.free, balance.frozen, balance.free + balance.frozen, balance.total]
+        if balance.pledged:
+            exact.append(balance.total - balance.pledged)
+        if not balance.total or self._in_ten(3):
+            # Fields whose names lack "_" have no unit suffix, such as "_us", so they may be
+            # amounts.
+            exact = [value for name, value in self._focus if type(value) is int and "_" not in name]
+        # Hit the amount exactly, or miss it by one unit.
         return max(unit, pick(exact or [0]) + unit * pick((0, 0, 1, -1)))
 
     def _integer(self, type_: inspect.IntType, name: str) -> int:
+        """Generate an amount, a time (``_us``), a rate in ten-thousandths (``_e4``) or a count."""
         pick, now_us = self._stream.pick, self._preview.block.time_us
         if type_.le == MAX_AMOUNT:
             return self._amount(self._among(self._preview.names[kinds.SERIES]))
         if name.endswith("_us"):
-            later = [it for it in self._times_us if it >= now_us]
+            later = [time_us for time_us in self._times_us if time_us >= now_us]
             return pick(later[: pick((8, None))]) + pick((-1, 0, 0))
         if name.endswith("_e4"):
             return self._reused(name, 10**6) * pick((97, 100, 100, 103)) // 100
-        return self._reused(name, 1) if self._often(6) else pick((1, 1, 2, 3))
+        return self._reused(name, 1) if self._in_ten(6) else pick((1, 1, 2, 3))
 
     def _reused(self, name: str, default: T) -> T:
         """Pick a value seen earlier in a field called ``name``, or occasionally ``default``."""
-        values = [it for field, it in self._focus if field == name] if self._often(7) else []
-        found = self._stream.pick(values or self._known[name] or [default])
-        return found if type(found) is type(default) and self._often(9) else default
+        values = [value for field, value in self._focus if field == name] if self._in_ten(7) else []
+        picked = self._stream.pick(values or self._known[name] or [default])
+        return picked if type(picked) is type(default) and self._in_ten(9) else default
 
-    def _often(self, tenths: int) -> bool:
+    def _in_ten(self, tenths: int) -> bool:
+        """Return True with a probability of ``tenths`` in ten."""
         return self._stream.bits(10) * 10 < tenths * 1024
 
 
@@ -215,14 +241,16 @@ def kind_of(type_: str, field: str) -> str:
 @cache
 def kinds_named_by(type_: str, cls: type | None = None) -> frozenset[str]:
     """The kinds of ledger entry to which a transaction type's fields, nested too, can refer."""
-    found: set[str] = set()
+    named_kinds: set[str] = set()
     for field in struct_type(cls or tx.BODIES[type_]).fields:
-        core = field.type.types[0] if isinstance(field.type, inspect.UnionType) else field.type
-        if isinstance(core, inspect.StructType):
-            found |= kinds_named_by(type_, core.cls)
-        elif isinstance(core, inspect.StrType) and not core.pattern:
-            found.add(kind_of(type_, field.name))
-    return frozenset(found)
+        field_type = (
+            field.type.types[0] if isinstance(field.type, inspect.UnionType) else field.type
+        )
+        if isinstance(field_type, inspect.StructType):
+            named_kinds |= kinds_named_by(type_, field_type.cls)
+        elif isinstance(field_type, inspect.StrType) and not field_type.pattern:
+            named_kinds.add(kind_of(type_, field.name))
+    return frozenset(named_kinds)
 
 
 def _fits(type_: inspect.Type, value: object) -> bool:

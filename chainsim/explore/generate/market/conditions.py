@@ -1,7 +1,16 @@
-"""Transactions that change the conditions of a step: they withdraw one, or supply a missing one.
+"""Proposes transactions that take away something that a step needs, or supply what it lacks.
 
-The changes follow from the accounts and amounts that the step involves, and not from the guards
-that it met. A guard that the ledger has lost is therefore tested like any other.
+A *step* is a planned transaction, such as the settlement of a trade. Its *conditions* are what the
+ledger should demand for it: unfrozen accounts, licensed parties, enough cash, room under each
+limit, and *claims* (statements such as "accredited" that a firm makes about an owner). A commodity
+token also needs an *attestation*, in which a vault states how much metal it holds. ``obstruction``
+sends the proposals.
+
+The changes follow from the accounts and amounts that the step involves, and not from the checks
+that the ledger made. A check that the ledger has lost is therefore tested like any other.
+
+The authorities are the central bank (``sbp``), the licensor (``pvara``) and the ministry of finance
+(``mof``). A ``Draft`` is an unsigned transaction: (sender, body, co-signers).
 """
 
 from __future__ import annotations
@@ -53,30 +62,39 @@ class Conditions:
         self._sbp: Final = plan.participants.sbp
         self._licensor: Final = plan.participants.pvara
         self._order: Final = plan.name("order")
-        entries = effect.entries.items()
-        found = (it for key, value in entries for _, it in leaves("", (*key[1:], value)))
-        names = dict.fromkeys(it for it in found if isinstance(it, str))
+        # Each string in the entries that the step touches may name an account, series or party.
+        names = dict.fromkeys(
+            leaf
+            for key, value in effect.entries.items()
+            for _, leaf in leaves("", (*key[1:], value))
+            if isinstance(leaf, str)
+        )
         self._accounts: Final = list(filter(None, map(state.account, names)))
         self._series: Final = list(filter(None, map(state.series, names)))
-        self._owners: Final = list(dict.fromkeys(it.owner for it in self._accounts))
-        keepers = [state.existing((kinds.PARTY, it)).custodian for it in self._owners]
-        keepers += [it.custodian for it in self._accounts]
-        parties = dict.fromkeys((*self._owners, *keepers, *names))
+        self._owners: Final = list(dict.fromkeys(account.owner for account in self._accounts))
+        custodians = [state.existing((kinds.PARTY, owner)).custodian for owner in self._owners]
+        custodians += [account.custodian for account in self._accounts]
+        parties = dict.fromkeys((*self._owners, *custodians, *names))
         self._parties: Final = list(filter(None, map(state.party, parties)))
 
     def changes(self) -> list[Change]:
-        """Every change that may matter to the step. Those that few steps have come first, and the
-        restrictions last, because they would hinder other changes."""
-        beyond = self._plan.pick(0, 1, 1, 1)  # leave exactly enough, or one unit too little
-        found: list[Change] = []
+        """List every change that may matter to the step. The kinds that apply to few steps come
+        first. Restrictions, such as freezes, come last, because they would hinder other changes."""
+        # The units by which a change oversteps a limit: 0 leaves the step exactly enough, and 1
+        # leaves it one unit too little.
+        beyond = self._plan.pick(0, 1, 1, 1)
+        changes: list[Change] = []
         for series in self._series:
             if not self._has_old_attestation(series) or self._plan.one_in(3):
-                found += (*self._issue_limits(series, beyond), *self._holder_limits(series, beyond))
-        found += self._shortages(beyond)
-        found += self._losses(beyond)
+                changes += (
+                    *self._issue_limits(series, beyond),
+                    *self._holder_limits(series, beyond),
+                )
+        changes += self._shortages(beyond)
+        changes += self._losses(beyond)
         for group in (list(self._revocations()), list(self._restrictions())):
-            found += self._plan.stream.sample(group, len(group))
-        return found
+            changes += self._plan.stream.sample(group, len(group))
+        return changes
 
     def missing_claims(self) -> Iterator[Draft]:
         """Grant the owners the claims that the series demand; some expire after today."""
@@ -94,11 +112,15 @@ class Conditions:
     def _issuer_for(self, subject: str) -> str:
         """A firm that makes a claim about ``subject``; the latest rules refuse its own claims."""
         participants = self._plan.participants
-        firms = [*participants.of_role("dealer"), *(it.id for it in participants.trading("vasp"))]
+        firms = [
+            *participants.of_role("dealer"),
+            *(vasp.id for vasp in participants.trading("vasp")),
+        ]
         return next((firm for firm in firms if firm != subject), subject)
 
     def remedy(self) -> Draft | None:
-        """Supply the fixing, attestation or cash for lack of which the ledger refuses the step."""
+        """Return a transaction that supplies what the ledger refuses the step for: today's official
+        price or exchange rate (a *fixing*), an attestation, or cash. None for any other refusal."""
         day, code, pick = self._state.get(kinds.DAY), self._effect.code, self._plan.stream.between
         for kind, *names in reversed(self._effect.entries) if day else ():
             assert day
@@ -116,12 +138,14 @@ class Conditions:
         return None
 
     def _has_old_attestation(self, series: Series) -> bool:
-        """Changes of a metal's limits renew its attestation, which would hide its age."""
+        """Whether the series' attestation is from an earlier day. Changing the limits of such a
+        series would renew the attestation, and so keep its age from being tested."""
         attestation = self._state.get((kinds.ATTESTATION, series.id))
         return attestation is not None and attestation.date < self._state.today()
 
     def _losses(self, beyond: int) -> Iterator[Change]:
-        """Let each vault report only what the step redeems, or one unit less."""
+        """Let each vault report a loss that leaves only the metal that the step redeems, or one
+        unit less."""
         for series in self._series:
             stock = self._state.get((kinds.ATTESTATION, series.id))
             if (
@@ -140,14 +164,15 @@ class Conditions:
     def _restrictions(self) -> Iterator[Change]:
         """Pause the ledger, halt each series, and freeze, bar or suspend each account and party."""
         sbp, licensor, order = self._sbp, self._licensor, self._order
-        pause, resume = (Draft(sbp, it, (licensor,)) for it in (tx.Pause(), tx.Unpause()))
+        pause, resume = (Draft(sbp, body, (licensor,)) for body in (tx.Pause(), tx.Unpause()))
         yield Change("pause", [pause], [resume])
         if self._state.rules.halts:
             for series in self._series:
                 halt = Draft(sbp, tx.SeriesHalt(series=series.id), (licensor,))
                 resumption = replace(halt, body=tx.SeriesResume(series=series.id))
                 yield Change("halt", [halt], [resumption])
-        targets = [(it.id, "") for it in self._accounts] + [("", it) for it in self._owners]
+        targets = [(account.id, "") for account in self._accounts]
+        targets += [("", owner) for owner in self._owners]
         for account, owner in targets:
             freezing = tx.FreezeOrder(account=account, party=owner, order=order)
             lifting = tx.UnfreezeOrder(account=account, party=owner, order=order)
@@ -162,7 +187,7 @@ class Conditions:
                 )
                 if self._plan.one_in(RARELY):
                     bodies = (suspension, replace(suspension, state="REVOKED"))
-                    yield Change("revocation", [Draft(licensor, it) for it in bodies], [])
+                    yield Change("revocation", [Draft(licensor, body) for body in bodies], [])
 
     def _claims(self) -> Iterator[tuple[str, str, str]]:
         """Yield (owner, topic, scope) of the claims that the rules of the series mention."""
@@ -174,23 +199,28 @@ class Conditions:
 
     def _revocations(self) -> Iterator[Change]:
         """Revoke each claim about an owner, its identity included."""
-        for owner, topic, scope in (*self._claims(), *((it, IDENTITY, "") for it in self._owners)):
+        identities = [(owner, IDENTITY, "") for owner in self._owners]
+        for owner, topic, scope in (*self._claims(), *identities):
             held = self._state.get((kinds.CLAIM, owner, topic, scope))
             registrar = self._state.existing((kinds.PARTY, owner)).custodian or self._licensor
-            issuers = dict.fromkeys([it.issuer for it in held.claims] if held else [registrar])
+            issuers = dict.fromkeys(
+                [claim.issuer for claim in held.claims] if held else [registrar]
+            )
             revocation = tx.ClaimRevoke(subject=owner, topic=topic, scope=scope)
             amount = MAX_AMOUNT if scope else None
             grant = tx.ClaimAdd(subject=owner, topic=topic, scope=scope, amount=amount)
-            steps, undo = ([Draft(it, body) for it in issuers] for body in (revocation, grant))
+            steps, undo = (
+                [Draft(issuer, body) for issuer in issuers] for body in (revocation, grant)
+            )
             yield Change(topic, steps, undo)
 
     def _shortages(self, beyond: int) -> Iterator[Change]:
         """Freeze or seize what the step doesn't need of each free balance that it spends."""
         spent, needed = Counter[tuple[str, str]](), Counter[tuple[str, str]]()
-        for it in self._effect.postings:
-            if it.partition == "free":
-                spent[it.account, it.asset] -= it.delta
-                needed |= spent
+        for posting in self._effect.postings:
+            if posting.partition == "free":
+                spent[posting.account, posting.asset] -= posting.delta
+                needed |= spent  # keeps the maximum that was spent at any point of the step
         for (account, asset), need in needed.items():
             unit = series.denomination if (series := self._state.series(asset)) else 1
             spare = tx.Money(asset, self._state.balance(account, asset).free - need + beyond * unit)
@@ -205,24 +235,36 @@ class Conditions:
         """Fill each recipient's holding, and use up each sender's transfer limit."""
         state, rules, id_ = self._state, series.rules, series.id
         gains = Counter[str]()
-        for it in self._effect.postings:
-            gains[it.account] += it.delta * (it.asset == id_)
-        is_promise = not any(gains.values())  # then any account may be the later recipient
+        for posting in self._effect.postings:
+            gains[posting.account] += posting.delta * (posting.asset == id_)
+        # A step that moves none of the series only promises to, so any account may receive it.
+        is_promise = not any(gains.values())
         for account in self._accounts:
             gain = gains[account.id]
-            own, extra = list(state.group("accounts", account.owner)), beyond * series.denomination
+            siblings, extra = (
+                list(state.group("accounts", account.owner)),
+                beyond * series.denomination,
+            )
+            # Give the recipient so much that the step's gain just fits under the maximum, or just
+            # doesn't.
             if rules.max_balance and (gain > 0 or (is_promise and self._plan.one_in(2))):
-                room = rules.max_balance - sum(state.balance(it, id_).total for it in own)
+                room = rules.max_balance - sum(
+                    state.balance(sibling, id_).total for sibling in siblings
+                )
                 room += extra - gain if gain else 0
-                lots, target = list(self._collected(id_, room, own)), self._plan.stream.pick(own)
-                if sum(it.amount for _, it in lots) == room:
+                lots, target = (
+                    list(self._collected(id_, room, siblings)),
+                    self._plan.stream.pick(siblings),
+                )
+                if sum(lot.amount for _, lot in lots) == room:
                     yield self._seizure("holding", lots, target)
                 else:
                     yield self._issue("holding", series, room, target)
+            # Let the sender first transfer away what its limit for a window of days still allows.
             if rules.window_limit and gain < 0:
                 window = self._effect.entries.get((kinds.WINDOW, account.owner, id_))
                 room = rules.window_limit - getattr(window, "sent", -gain) + extra
-                stock = self._seizure("", self._collected(id_, room, own), account.id).steps
+                stock = self._seizure("", self._collected(id_, room, siblings), account.id).steps
                 target = self._plan.trader().securities
                 body = tx.Transfer(source=account.id, target=target, amount=tx.Money(id_, room))
                 yield Change("window", [*stock, Draft(account.owner, body)], [])
@@ -230,21 +272,26 @@ class Conditions:
     def _issue_limits(self, series: Series, beyond: int) -> Iterator[Change]:
         """Take away the metal, or let another issue use up the supply limit, backing or cap."""
         state = self._state
-        issued = sum(it.delta for it in self._effect.postings if it.asset == series.id)
+        issued = sum(
+            posting.delta for posting in self._effect.postings if posting.asset == series.id
+        )
         if issued <= 0:
             return
         needed = state.outstanding(series.id) + issued - beyond * series.denomination
+        # Collect the limits on the outstanding amount, by the kind of change that would use each
+        # up.
         limits = {"supply": series.rules.supply_limit}
         if attestation := state.get((kinds.ATTESTATION, series.id)):
             if self._plan.one_in(2):  # alone, because another issue brings its own attestation
                 less, again = (
-                    self._attest(series.id, it) for it in (needed, attestation.fine_units)
+                    self._attest(series.id, units) for units in (needed, attestation.fine_units)
                 )
                 yield Change("attestation", [less], [again])
                 return
             limits["metal"] = attestation.fine_units
         if asset := state.get((kinds.ASSET, series.underlying)):
             limits["asset"] = asset.value
+        # The programme cap limits the value of all series together, in US cents.
         before, after = (
             state.get(kinds.PROGRAMME) or Programme(),
             self._effect.entries.get(kinds.PROGRAMME),
@@ -265,7 +312,8 @@ class Conditions:
         target = target or buyer.securities
         issuer = self._issuer_for(buyer.id)
         steps = [
-            Draft(issuer, tx.ClaimAdd(subject=buyer.id, topic=it)) for it in series.rules.topics
+            Draft(issuer, tx.ClaimAdd(subject=buyer.id, topic=topic))
+            for topic in series.rules.topics
         ]
         if series.metal:
             minting = tx.CommodityMint(series=series.id, account=target, amount=amount)
@@ -306,7 +354,8 @@ class Conditions:
     def _collected(
         self, asset: str, amount: int, besides: list[str]
     ) -> Iterator[tuple[str, tx.Money]]:
-        """Yield free balances of other accounts that add up to at most ``amount``."""
+        """Yield (account, amount) from the free balances of all holders ``besides`` the given
+        accounts, up to a total of ``amount``."""
         for account in self._state.group("holders", asset):
             part = min(amount, self._state.balance(account, asset).free)
             if part > 0 and account not in besides:
@@ -314,6 +363,7 @@ class Conditions:
                 yield account, tx.Money(asset, part)
 
     def _seizure(self, kind: str, lots: Iterable[tuple[str, tx.Money]], target: str) -> Change:
+        """A change that moves each (account, amount) of ``lots`` to ``target`` by force."""
         change, cosigners = Change(kind, [], []), (self._sbp,)
         for source, amount in lots:
             body = tx.ForcedTransfer(source=source, target=target, amount=amount, order=self._order)
@@ -326,6 +376,7 @@ class Conditions:
         return Draft(self._sbp, tx.CashMint(account=account, amount=tx.Money(currency, PLENTY)))
 
     def _attest(self, series: str, units: int) -> Draft:
+        """A transaction in which the series' vault attests that it holds ``units`` of metal."""
         old = self._state.get((kinds.ATTESTATION, series))
         vault = old.vault if old else self._plan.participants.first("vault")
         bars = (tx.Bar(self._plan.name("bar"), units),) if units else ()

@@ -1,7 +1,11 @@
 """Disturbs the plan of a ``market`` workload, for runs on a ledger without a network.
 
-No client waits for a result there, so a variation may be anything that the schemas allow, even one
-that locks its sender out or replaces the validators.
+A market plans random deals as a list of *rounds*, each with the transactions (``Draft``) that are
+sent at one time. This module delays, repeats and alters those transactions, and spreads each round
+over blocks.
+
+No client waits for a result in such a run, so a variation may be anything that the schemas allow,
+even one that locks its sender out or replaces the validators.
 """
 
 from __future__ import annotations
@@ -27,31 +31,36 @@ from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
 MAX_PAGES: Final = 6
+"""A payment to many holders can be made in parts (*pages*). At most this many are put before it."""
 MAX_LAG: Final = 3 * ROUNDS_PER_DAY
+"""The longest delay of a transaction, in rounds."""
 BACKDATED_ODDS: Final = 5
+"""One trade in this many gets a settlement date before the run."""
 BACKDATED_DAYS: Final = (7, 200)
-"""Before the record dates of the run, and before the last half-yearly coupon."""
+"""The days by which a trade is backdated: to before the record dates of the run, or to before the
+last half-yearly coupon."""
 SETTLEMENTS: Final = (tx.AuctionSettle, tx.DvpSettle, tx.OfferSettle)
 """The transactions that end a deal of several steps."""
 
 
 class Disorder(msgspec.Struct, frozen=True, kw_only=True):
-    """The rates at which one seed delays, repeats or alters a market's planned transactions."""
+    """The rates at which one seed delays, repeats or alters a market's planned transactions.
+    Probabilities are in parts per million."""
 
     blocks: int
     """Maximum number of blocks for one round of the market."""
     delayed: int = 0
-    """Probability that it is sent in another round, mostly a later one."""
+    """Probability that a transaction is sent in another round, mostly a later one."""
     lagging: int = 0
     """Probability, per kind of transaction, that all of that kind are sent some rounds late."""
     overdue: int = 0
-    """Probability that it is sent up to three days late, if it meets an obligation."""
+    """Probability that a transaction that meets an obligation is sent up to three days late."""
     repeated: int = 0
-    """Probability that it is also sent in any other round."""
+    """Probability that a transaction is also sent in a random round."""
     varied: int = 0
-    """Probability that a copy with another value or signer precedes or replaces it."""
+    """Probability that a copy with another value or signer precedes or replaces a transaction."""
     paged: int = 0
-    """Probability that a payment to many holders begins with pages of one or two."""
+    """Probability that a payment to many holders begins with pages of one or two holders."""
     obstacles: int = 0
     """The number of freezes, bars and suspensions that begin and end in any round."""
     changes: int = 0
@@ -76,6 +85,7 @@ def disturbed(market: Market, context: Context, protocol: Declaration) -> Iterat
     """Plan a market workload, often enlarged, and randomly delay, repeat and alter its steps."""
     stream = context.stream("disorder")
     disorder = Disorder.drawn(stream)
+    # The market lasts 1, 1.5 or 2 times as long, and has up to four times as many deals (cycles).
     longer_us = market.stop + (market.stop - market.start) * stream.below(3) // 2
     cycles = market.cycles * stream.pick((1, 2, 4))
     plan = replace(market, cycles=cycles, stop=min(longer_us, context.duration_us)).plan(context)
@@ -90,6 +100,7 @@ def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
     blocks, paged = stream.pick((1, 2, 4)), stream.pick((0, PPM))
     disorder = Disorder(blocks=blocks, paged=paged, overdue=stream.pick((0, 500_000, 800_000)))
     plan = market.plan(context)
+    # Half of the deals that would expire only at the end of the run get an earlier deadline.
     for number, drafts in enumerate(plan.rounds):
         for place, draft in enumerate(drafts):
             if getattr(draft.body, "deadline_us", 0) == context.duration_us and stream.bits(1):
@@ -100,7 +111,8 @@ def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
 
 
 def _backdate_trades(plan: Plan) -> None:
-    """Make some trades due long before the run, so that they include coupons since recorded."""
+    """Make some trades due long before the run, so that coupons were recorded since their due
+    date."""
     stream = plan.context.stream("backdated")
     for drafts in plan.rounds:
         for place, draft in enumerate(drafts):
@@ -117,13 +129,18 @@ def delayed(plan: Plan) -> list[list[Draft]]:
     rounds = _rounds(plan, Disorder(blocks=1, paged=paged, overdue=overdue), stream)
     if stream.below(3):
         return rounds
-    last = [it for drafts in rounds for it in drafts if isinstance(it.body, SETTLEMENTS)]
-    rounds = [[it for it in drafts if not isinstance(it.body, SETTLEMENTS)] for drafts in rounds]
-    rounds[-1] += last
+    settlements = [
+        draft for drafts in rounds for draft in drafts if isinstance(draft.body, SETTLEMENTS)
+    ]
+    rounds = [
+        [draft for draft in drafts if not isinstance(draft.body, SETTLEMENTS)] for drafts in rounds
+    ]
+    rounds[-1] += settlements
     return rounds
 
 
 def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:
+    """Disturb a plan, and spread each round over blocks: equal times mean the same block."""
     context = plan.context
     for number, drafts in enumerate(_rounds(plan, disorder, stream)):
         start_us, length_us = plan.time_us(number), plan.time_us(number + 1) - plan.time_us(number)
@@ -138,6 +155,7 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
     count = len(plan.rounds)
     rounds: list[list[Draft]] = [[] for _ in range(count)]
     bodies = (draft.body for drafts in plan.rounds for draft in drafts)
+    # An altered field mostly gets a value that occurs in one of these structs.
     samples = (*plan.genesis.accounts, *plan.genesis.series, *bodies) if disorder.varied else ()
     fields = Fields(stream, samples, map(plan.time_us, range(count)))
     lags = {
@@ -145,30 +163,35 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
     }
     for number, drafts in enumerate(plan.rounds):
         for draft in drafts:
-            at = min(count - 1, number + lags.get(type(draft.body), 0))
+            send_round = min(count - 1, number + lags.get(type(draft.body), 0))
             if stream.chance(disorder.delayed):
-                at = max(0, min(count - 1, at + stream.pick((-1, 1, 1, 2, 4, 8))))
+                send_round = max(0, min(count - 1, send_round + stream.pick((-1, 1, 1, 2, 4, 8))))
             if disorder.overdue and "meets obligations" in draft.body.TRAITS:
                 late = stream.between(1, MAX_LAG) * stream.chance(disorder.overdue)
-                at = min(count - 1, at + late)
+                send_round = min(count - 1, send_round + late)
             if stream.chance(disorder.repeated):
                 rounds[stream.below(count)].append(draft)
+            # Only payments that can be made in pages have an integer ``limit``, the page's size.
             if isinstance(getattr(draft.body, "limit", ""), int) and stream.chance(disorder.paged):
                 page = replace(draft, body=replace(draft.body, limit=stream.pick((1, 1, 2))))
-                rounds[at] += [page] * stream.between(1, MAX_PAGES)
+                rounds[send_round] += [page] * stream.between(1, MAX_PAGES)
             if stream.chance(disorder.varied):
-                rounds[at].append(_varied(draft, plan, fields, stream))
+                rounds[send_round].append(_varied(draft, plan, fields, stream))
                 if stream.chance(PPM // 4):
-                    continue
-            rounds[at].append(draft)
-    for at, draft in (*_obstacles(plan, disorder, stream), *_changes(plan, disorder, stream)):
-        rounds[min(count - 1, at)].append(draft)
+                    continue  # the altered copy replaces the original
+            rounds[send_round].append(draft)
+    for send_round, draft in (
+        *_obstacles(plan, disorder, stream),
+        *_changes(plan, disorder, stream),
+    ):
+        rounds[min(count - 1, send_round)].append(draft)
     return rounds
 
 
 def _obstacles(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[int, Draft]]:
     """Yield (round, transaction) for restrictions on traders or the issuer, and their ends."""
     people = plan.participants
+    # The issuer is the ministry of finance (``mof``), if it has an account.
     issuers = [Trader(people.mof, "mof", people.treasury, people.treasury)] * bool(people.treasury)
     for _ in range(disorder.obstacles if people.traders else 0):
         at = stream.below(len(plan.rounds))
@@ -181,26 +204,28 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
     quorum, and for revocations of exchanges' licences."""
     people = plan.participants
     members = [id_ for id_ in plan.genesis.committee.ids if id_ in people.parties]
+    # The role "vasp" is an exchange, and ``pvara`` the authority that licenses exchanges.
     firms = [id_ for id_ in people.of_role("vasp") if id_ not in members]
     for _ in range(disorder.changes if members else 0):
-        at, about = (
+        at, subject = (
             stream.below(len(plan.rounds)),
             stream.pick(stream.pick((members, firms or members))),
         )
         sender, *others = stream.sample(members, max(1, len(members) - stream.pick((0, 0, 1, 2))))
-        change = stream.pick(("add", "add", "remove") if about in firms else ("remove", "rotate"))
+        change = stream.pick(("add", "add", "remove") if subject in firms else ("remove", "rotate"))
         key = None if change == "remove" else plan.key_of(plan.name("validator"))
         body = tx.body_of(
-            "VALIDATOR_UPDATE", {"change": change, "validator": about, "public_key": key}
+            "VALIDATOR_UPDATE", {"change": change, "validator": subject, "public_key": key}
         )
         yield at, Draft(sender, body, (*others, *plan.pick([], firms)))
-        if people.pvara and people.parties[about].role == "vasp" and plan.one_in(2):
+        if people.pvara and people.parties[subject].role == "vasp" and plan.one_in(2):
             at = max(0, at + stream.between(-2, 8))
-            yield at, Draft(people.pvara, tx.LicenceSet(party=about, state="SUSPENDED"))
-            yield at, Draft(people.pvara, tx.LicenceSet(party=about, state="REVOKED"))
+            yield at, Draft(people.pvara, tx.LicenceSet(party=subject, state="SUSPENDED"))
+            yield at, Draft(people.pvara, tx.LicenceSet(party=subject, state="REVOKED"))
 
 
 def _varied(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
+    """Copy a transaction with another sender, co-signer or expiry; mostly with another field."""
     parties = list(plan.participants.parties)
     match stream.below(12):
         case 0:

@@ -1,7 +1,10 @@
 """Adds transactions that no ordinary market sends: many variants of one step, proofs against
 validators, and floods that fill the ledger's fixed limits.
 
-They have their own random streams and times, so the rest of a run is drawn the same without them.
+``disorder`` merges them into the plan of a ``market`` workload, which is a list of rounds of
+unsigned transactions (``Draft``). They have their own random streams and times, so the rest of a
+run is drawn the same without them. Among the participants, ``sbp`` is the central bank, ``mof`` the
+ministry of finance, and a "dealer" a bank.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ VARIANT_ODDS: Final = 10
 FLOOD_ODDS: Final = 30
 """One run in this many fills the supply of a currency, and likewise a series' list of tax rates."""
 QUEUE_FLOOD_ODDS: Final = 100
-"""A full queue costs as much as a dozen ordinary runs."""
+"""One run in this many fills the queue of payments, which takes as long as a dozen other runs."""
 
 
 def extremes(plan: Plan, protocol: Declaration) -> list[Submission]:
@@ -47,6 +50,7 @@ def extremes(plan: Plan, protocol: Declaration) -> list[Submission]:
         (_full_tax_list, FLOOD_ODDS),
         (_full_queue, QUEUE_FLOOD_ODDS),
     ):
+        # The stream is named after the function, so renaming a generator would change its draws.
         stream = context.stream(f"extremes/{generator.__name__}")
         if not stream.below(odds):
             steps += generator(plan, stream)
@@ -67,8 +71,12 @@ def _variants(plan: Plan, stream: Stream) -> Steps:
         for draft in drafts
         if type(draft.body) in types
     ]
-    samples = (*plan.genesis.accounts, *plan.genesis.series, *(draft.body for _, draft in steps))
-    fields = Fields(stream, samples, map(plan.time_us, range(len(plan.rounds))), by_size=True)
+    value_sources = (
+        *plan.genesis.accounts,
+        *plan.genesis.series,
+        *(draft.body for _, draft in steps),
+    )
+    fields = Fields(stream, value_sources, map(plan.time_us, range(len(plan.rounds))), by_size=True)
     units = (*plan.genesis.currencies, *(series.id for series in plan.genesis.series))
     for number, draft in steps:
         for _ in range(size_of(struct_type(type(draft.body)))):
@@ -77,6 +85,7 @@ def _variants(plan: Plan, stream: Stream) -> Steps:
             if isinstance(body, tx.SeriesDefine):
                 body = replace(body, id=f"V{stream.bits(30)}", isin="")
             variant = Draft(draft.sender, fields.varied(body), draft.cosigners)
+            # One variant in eight also states, as its ``units``, two random assets.
             if not stream.below(8):
                 variant = replace(variant, units=tuple(stream.sample(units, 2)))
             yield number, variant
@@ -114,7 +123,9 @@ def _full_tax_list(plan: Plan, stream: Stream) -> Steps:
     people = plan.participants
     taxed = [(0, series.id) for series in plan.genesis.series if series.tax]
     for number, drafts in enumerate(plan.rounds):
-        taxed += [(number, it.body.series) for it in drafts if isinstance(it.body, tx.TaxRateSet)]
+        taxed += [
+            (number, draft.body.series) for draft in drafts if isinstance(draft.body, tx.TaxRateSet)
+        ]
     if not (taxed and people.mof and people.trading("dealer")):
         return
     (number, series), bank = stream.pick(taxed), people.trading("dealer")[0].id
@@ -132,10 +143,12 @@ def _full_queue(plan: Plan, stream: Stream) -> Steps:
     if len(banks) < 3 or not plan.genesis.rules.queue_shares:
         return
     number, banks = stream.below(len(plan.rounds)), stream.sample(banks, 3)
+    # ``places`` counts places in the queue. Each payer is (party, account, number of payments).
     of_one_bank, of_all_banks = queue_rules.MAX_WAITING_PER_CUSTODIAN, queue_rules.OPEN_TO_CUSTOMERS
     payers: list[tuple[str, str, int]] = []
     for bank, places in ((banks[0], of_one_bank), (banks[1], of_all_banks - of_one_bank)):
         # The last customer has all its own places left, but finds none.
+        # The others each send one payment more than a party may have waiting.
         for count in (*[limit + 1] * (places // limit), 1):
             customer = f"payer-{len(payers)}"
             account = tx.AccountOpen(id=f"{customer}/cash", owner=customer)
@@ -143,7 +156,9 @@ def _full_queue(plan: Plan, stream: Stream) -> Steps:
             yield number, Draft(bank.id, account)
             payers.append((customer, account.id, count))
     # Two banks take the places that are reserved for firms.
-    payers += [(it.id, it.cash, count) for it, count in zip(banks, (limit, limit, 1), strict=True)]
+    payers += [
+        (bank.id, bank.cash, count) for bank, count in zip(banks, (limit, limit, 1), strict=True)
+    ]
     amount = tx.Money(plan.genesis.currency, MAX_AMOUNT)
     for payer, source, count in payers:
         target = next(bank.cash for bank in banks if bank.cash != source)

@@ -1,6 +1,9 @@
 """Varies one field of a transaction, at any depth, within or just beyond what its schema allows.
 
-Only the field's type and name are used, so a new field or transaction needs no code here.
+``disorder`` and ``extremes`` send the results to a ledger, to test how it handles almost valid
+transactions. Only the field's type and name are used, so a new field or transaction needs no code
+here. A name that ends in ``_us`` is a time in microseconds, and one in ``_e4`` a number in
+ten-thousandths.
 """
 
 from __future__ import annotations
@@ -24,15 +27,16 @@ S = TypeVar("S", bound=msgspec.Struct)
 MAX_INTEGER: Final = 2**62
 """The bound of an integer field that states none."""
 MAX_DECIMAL_E4: Final = 10**16
-"""The bound of such a field in ten-thousandths. A saved script can't state a larger decimal."""
+"""The bound of an ``_e4`` field that states none. A saved script can't state a larger decimal."""
 
 
 @lru_cache(maxsize=1 << 12, typed=True)
 def leaves(name: str, value: object) -> tuple[tuple[str, Any], ...]:
-    """The (field name, value) of each plain value that is set, at any depth of a field."""
+    """Flatten nested structs and tuples into (field name, value) pairs, without the empty values.
+    ``name`` is that of the field which holds ``value``."""
     if isinstance(value, msgspec.Struct):
         fields = value.__struct_fields__
-        return tuple(leaf for it in fields for leaf in leaves(it, getattr(value, it)))
+        return tuple(leaf for field in fields for leaf in leaves(field, getattr(value, field)))
     if isinstance(value, tuple):
         return tuple(leaf for item in value for leaf in leaves(name, item))
     return ((name, value),) if value else ()
@@ -54,7 +58,7 @@ def size_of(type_: inspect.Type) -> int:
 
 @cache
 def _fields_by_size(cls: type) -> tuple[inspect.Field, ...]:
-    """The fields of a struct, each as often as it has plain fields."""
+    """The fields of a struct, each repeated ``size_of`` times, to weight a random choice."""
     return tuple(field for field in struct_type(cls).fields for _ in range(size_of(field.type)))
 
 
@@ -91,8 +95,11 @@ class Fields:
             new = field.default
         else:
             new = self._value(field.type, field.name, old)
-        defaults = {it.name: it.default for it in fields if it.default is not msgspec.NODEFAULT}
-        for others in ({}, defaults):  # some optional fields exclude each other
+        defaults = {
+            other.name: other.default for other in fields if other.default is not msgspec.NODEFAULT
+        }
+        # Some optional fields exclude each other, so the second attempt resets them all.
+        for others in ({}, defaults):
             with suppress(ValueError):
                 return replace(value, **others | {field.name: new})
         return value
@@ -104,13 +111,18 @@ class Fields:
             case inspect.Metadata():
                 return self._value(type_.type, name, old)
             case inspect.UnionType():
-                types = [it for it in type_.types if not isinstance(it, inspect.NoneType)]
+                types = [
+                    member for member in type_.types if not isinstance(member, inspect.NoneType)
+                ]
                 return self._value(stream.pick(types), name, old)
             case inspect.StructType():
                 if not isinstance(old, type_.cls):
-                    needed = (it for it in type_.fields if it.required)
+                    needed = (field for field in type_.fields if field.required)
                     old = type_.cls(
-                        **{it.name: self._value(it.type, it.name, None) for it in needed}
+                        **{
+                            field.name: self._value(field.type, field.name, None)
+                            for field in needed
+                        }
                     )
                 return self.varied(old)
             case inspect.VarTupleType():
@@ -124,19 +136,22 @@ class Fields:
             case inspect.DateType():
                 return self._date(name, old)
             case inspect.StrType():
-                return self._reused(name, stream.pick(("", "unknown")), rarely=self._one_in(8))
+                return self._reused(name, stream.pick(("", "unknown")), use_default=self._one_in(8))
             case inspect.BytesType():
                 noise = stream.bits(256).to_bytes(32)
-                return self._reused(name, noise, rarely=self._one_in(2))
+                return self._reused(name, noise, use_default=self._one_in(2))
         raise AssertionError(f"no generator for the field {name} of type {type_}")
 
-    def _reused(self, name: str, default: Any, *, rarely: bool = False) -> Any:
-        """Pick a value seen in a field called ``name``, or sometimes in any of the same type."""
+    def _reused(self, name: str, default: Any, *, use_default: bool = False) -> Any:
+        """Pick a value seen in a field called ``name``, or sometimes in any field of the same type.
+        Return ``default`` if there is none, or if ``use_default`` is set."""
         kind = type(default)
         values = (not self._one_in(4) and self._seen[name, kind]) or self._seen["", kind]
-        return self._stream.pick(values) if values and not rarely else default
+        return self._stream.pick(values) if values and not use_default else default
 
     def _items(self, type_: inspect.Type, name: str, items: list[Any]) -> tuple[Any, ...]:
+        """Change a list in one way: insert, delete, repeat or vary an item, or reverse the
+        order."""
         at = self._stream.below(len(items) or 1)
         match self._stream.below(5) if items else 0:
             case 0:
@@ -152,8 +167,11 @@ class Fields:
         return tuple(items)
 
     def _integer(self, type_: inspect.IntType, name: str, old: int) -> int:
+        """Pick an integer at the edge of its range, near a block's time, or related to ``old``."""
         pick = self._stream.pick
-        low = next(it for it in (type_.ge, type_.gt and type_.gt + 1, 0) if it is not None)
+        low = next(
+            minimum for minimum in (type_.ge, type_.gt and type_.gt + 1, 0) if minimum is not None
+        )
         bound = MAX_DECIMAL_E4 if name.endswith("_e4") else MAX_INTEGER
         high = type_.le or (type_.lt or bound) - 1
         if self._one_in(5):

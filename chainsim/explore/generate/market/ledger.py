@@ -1,7 +1,10 @@
-"""The strategy ``ledger``: runs shuffled transactions on one ledger, without a network.
+"""The search strategy ``ledger``, which runs shuffled transactions on one ledger, without a
+network.
 
-Transactions with the same time form a block. Only ``market`` workloads are randomised, so a script
-of the resulting transactions gives the same blocks again.
+This module draws a seed's scenario and transactions; ``sweep.ledger_run`` executes them.
+Transactions with the same time form a block. Only ``market`` workloads, which plan random deals,
+are disturbed. ``as_script`` lists the resulting transactions in a scenario that gives the same
+blocks again, so that a failure can be saved and shrunk.
 """
 
 from __future__ import annotations
@@ -46,13 +49,14 @@ from scenarios.workload.script import Script, step_of
 
 LEDGER: Final = "ledger"
 TOKEN: Final = "TOKEN"
+"""The name of an extra currency, with a random number of decimals."""
 FREEZERS: Final = ("sbp", "pvara")
-"""The roles that may freeze a balance."""
+"""The roles that may freeze a balance: the central bank and the licensing authority."""
 
 
 def has_market(scenario: Scenario) -> bool:
     """Whether the scenario has a ``market`` workload."""
-    return any(isinstance(each, Market) for each in scenario.workload)
+    return any(isinstance(workload, Market) for workload in scenario.workload)
 
 
 def seeded(base: Scenario, seed: int) -> Scenario:
@@ -73,14 +77,15 @@ def ledger(base: Scenario, seed: int) -> Scenario:
     if not has_market(scenario):
         return scenario
     scenario = resized(scenario, max(len(scenario.validators), stream.pick((4, 5, 6, 7))))
-    other = scenario if stream.chance(PPM // 2) else _with_other_genesis(scenario, stream)
-    other = with_latest_rules(other)
-    return scenario if other is scenario or problems(other) else other
+    varied = scenario if stream.chance(PPM // 2) else _with_other_genesis(scenario, stream)
+    varied = with_latest_rules(varied)
+    return scenario if varied is scenario or problems(varied) else varied
 
 
 def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
     """Randomise the genesis: an older rules version or else taxes and a token, plus a small request
     window, a holiday, regulations and a frozen balance."""
+    # ``spec`` is the genesis together with everything that it includes.
     genesis, start, spec = scenario.genesis, scenario.calendar.start, merged(scenario)
     assert isinstance(genesis, GenesisSpec)
     drawn: dict[str, object] = {
@@ -90,7 +95,9 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
     if stream.chance(PPM // 2):
         drawn["rules_version"] = stream.between(RULES_V1, RULES_V4)
     elif spec.accounts:
-        holder = stream.pick([it for it in spec.accounts if it.balance] or spec.accounts).owner
+        holder = stream.pick(
+            [account for account in spec.accounts if account.balance] or spec.accounts
+        ).owner
         tax = TaxSpec(
             account=stream.pick(spec.accounts).id,
             rate=Decimal(15),
@@ -98,20 +105,24 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
             issue_price=Decimal("96.5"),
             holders={holder: Decimal(0)} if holder else None,
         )
-        drawn["series"] = tuple(_taxed(it, tax) for it in genesis.series)
+        drawn["series"] = tuple(_taxed(series, tax) for series in genesis.series)
         tokens = {TOKEN: stream.between(0, MAX_DECIMALS), **(genesis.decimals or {})}
         currencies = tuple(dict.fromkeys((*(spec.currencies or ()), TOKEN)))
         genesis = replace(genesis, currencies=currencies, decimals=tokens)
     if start is not None:
+        # The genesis' ``calendar`` lists the holidays.
         drawn["calendar"] = (start + timedelta(stream.between(1, 8)),)
-    authorities = [it.id for it in spec.parties if PARTY_ROLES.get(it.role or "") in FREEZERS]
-    if (funded := [it for it in spec.accounts if it.balance]) and authorities:
+    authorities = [
+        party.id for party in spec.parties if PARTY_ROLES.get(party.role or "") in FREEZERS
+    ]
+    if (funded := [account for account in spec.accounts if account.balance]) and authorities:
         account = stream.pick(funded)
-        free = [BalanceSpec(account=account.id, amount=it) for it in account.balance or ()]
+        free = [BalanceSpec(account=account.id, amount=amount) for amount in account.balance or ()]
         frozen = replace(stream.pick(free), frozen_by=stream.pick(authorities))
         drawn["balances"] = genesis.balances or (*free, frozen)
-    kept = {name: value for name, value in drawn.items() if stream.chance(PPM // 2)}
-    return replace(scenario, genesis=replace(genesis, **kept))
+    # Each drawn setting is applied in half of the seeds.
+    applied = {name: value for name, value in drawn.items() if stream.chance(PPM // 2)}
+    return replace(scenario, genesis=replace(genesis, **applied))
 
 
 def _taxed(series: SeriesSpec, tax: TaxSpec) -> SeriesSpec:
@@ -122,10 +133,10 @@ def _taxed(series: SeriesSpec, tax: TaxSpec) -> SeriesSpec:
 def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission]:
     """The transactions of all workloads, in the order of execution."""
     plans = [
-        disturbed(each, context_of(scenario, genesis, keys, index), declared(scenario))
-        if isinstance(each, Market)
+        disturbed(workload, context_of(scenario, genesis, keys, index), declared(scenario))
+        if isinstance(workload, Market)
         else of_workload(scenario, genesis, keys, index)
-        for index, each in enumerate(scenario.workload)
+        for index, workload in enumerate(scenario.workload)
     ]
     return list(heapq.merge(*plans, key=attrgetter("at_us")))
 
@@ -136,14 +147,16 @@ def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scena
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     if plan is None:
         plan = planned(scenario, make_genesis(scenario, keys), keys)
-    steps = tuple(step_of(replace(each, ordering="round"), keys) for each in plan)
+    steps = tuple(step_of(replace(submission, ordering="round"), keys) for submission in plan)
     scenario = replace(scenario, genesis=_explicit(scenario), explore=None)
     return with_workloads(scenario, [Script(steps=steps)])
 
 
 def _explicit(scenario: Scenario) -> GenesisSpec:
-    """State the rates of opening holdings that schema 3 would otherwise take from a script."""
-    own = scenario.genesis
+    """Return the genesis with a zero dollar rate for each series whose opening holdings don't count
+    towards the cap on issues. From version 3 of the scenario format on, the script's transactions
+    would otherwise supply a rate, and so change the genesis."""
+    genesis = scenario.genesis
     unrated = uncounted_series(scenario) if scenario.meanings.opening_holdings_count else ()
-    rates = (SeriesSpec(id=it, per_usd=Decimal(0)) for it in unrated)
-    return replace(own, series=by_key(own.series, rates, "id"))
+    rates = (SeriesSpec(id=id_, per_usd=Decimal(0)) for id_ in unrated)
+    return replace(genesis, series=by_key(genesis.series, rates, "id"))

@@ -1,4 +1,8 @@
-"""Draws the customs of a market that need the latest ledger rules."""
+"""Varies the settings of a market's genesis that only the latest version of the ledger's rules has.
+
+These are the days of the weekend, separate accounts for income, and the absence of a *programme
+cap* (the limit on the dollar value of all issues together). Runs of the ledger alone use them.
+"""
 
 from __future__ import annotations
 
@@ -26,38 +30,43 @@ WEEKENDS: Final[tuple[tuple[Weekday, ...], ...]] = (
 
 
 def with_latest_rules(scenario: Scenario) -> Scenario:
-    """Mostly give a scenario the latest rules, a random weekend, and accounts whose income goes to
-    others. A version, weekend or cash account that it states stays."""
+    """In three seeds of four, give a scenario the latest rules, a random weekend, and accounts
+    whose income is paid to another account of their owner. What the scenario states itself is
+    kept."""
     stream, genesis = Stream(scenario.seed, "explore/rules"), scenario.genesis
     if genesis.rules_version or not stream.below(4):
         return scenario
-    spec = merged(scenario)
+    spec = merged(scenario)  # the genesis with everything that it includes
     if spec.weekend is None:
         first = WEEKDAYS[first_business_day(scenario, spec).weekday()]
-        genesis = replace(genesis, weekend=stream.pick([it for it in WEEKENDS if first not in it]))
-    siblings: dict[object, list[str]] = {}
-    for it in spec.accounts:
-        siblings.setdefault((it.owner, it.custodian), []).append(it.id)
+        weekend = stream.pick([days for days in WEEKENDS if first not in days])
+        genesis = replace(genesis, weekend=weekend)
+    siblings: dict[object, list[str]] = {}  # account ids by (owner, custodian)
+    for account in spec.accounts:
+        siblings.setdefault((account.owner, account.custodian), []).append(account.id)
 
-    def paid(account: AccountSpec) -> AccountSpec:
+    def with_cash_account(account: AccountSpec) -> AccountSpec:
         ids = siblings.get((account.owner, account.custodian), [])
-        others = [it for it in ids if it != account.id]
+        others = [id_ for id_ in ids if id_ != account.id]
         if account.cash_account or not others or not stream.below(3):
             return account
         return replace(account, cash_account=stream.pick(others))
 
-    accounts = tuple(map(paid, genesis.accounts))
+    accounts = tuple(map(with_cash_account, genesis.accounts))
     return replace(
         scenario, genesis=replace(genesis, rules_version=LATEST_RULES, accounts=accounts)
     )
 
 
 def without_cap(scenario: Scenario) -> Scenario:
-    """Remove the programme cap of a scenario with the latest rules, and so its need for fixings.
-    Only a genesis of schema 3 or later that includes nothing can lack one, so an older scenario
-    gets the latest schema."""
+    """Remove the programme cap of a scenario with the latest rules, and so its need for exchange
+    rates.
+
+    Only a genesis that includes no other, in version 3 or later of the scenario format
+    (``schema``), can lack a cap. An older scenario therefore gets the latest format.
+    """
     spec = merged(scenario)
-    parties = tuple(replace(it, country=it.country or "PK") for it in spec.parties)
+    parties = tuple(replace(party, country=party.country or "PK") for party in spec.parties)
     policies = replace(spec.policies, programme_cap=None)
     genesis = replace(spec, include=NOTHING, parties=parties, policies=policies)
     schema = scenario.schema if scenario.meanings.market_defaults else SCHEMAS[-1]

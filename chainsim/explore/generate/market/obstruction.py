@@ -1,15 +1,19 @@
-"""Obstructs a market's deals: changes their conditions between one step and the next.
+"""Tests that the ledger checks a deal's conditions at every step, by changing them between steps.
 
-Before a step that would succeed, each change of ``conditions`` is tried without committing it.
+A *step* is a planned transaction, and a *change* (from the module ``conditions``) is something like
+a freeze of the buyer's account. The *audit* is the set of checks that judge the executed blocks.
+Before a step that would succeed, each change is tried without committing it.
 
 - If the ledger would then refuse the step, the change is made, the step is sent, and the change is
   undone. The deal stays open for the next change, and the audit judges the refusal.
 - If the ledger would ignore the change, it stays in force. The step finally runs under all such
   changes together, so the audit finds any that the ledger should not have ignored.
-- Any other change would end the deal differently, as when an order lapses. At most one is made.
+- Any other change is *decisive*: it would end the deal differently, as when an order lapses. At
+  most one is made.
 
-The settlement of queues at the end of a block is treated like a step. Conditions that expire are
-tested by delay: steps come late, and a fixing or attestation may be renewed only after a refusal.
+The settlement of queued payments at the end of a block is treated like a step, and written as None.
+Conditions that expire are tested by delay: steps come late, and a daily rate (a *fixing*) or a
+vault's attestation may be renewed only after a refusal.
 """
 
 from __future__ import annotations
@@ -33,11 +37,11 @@ from scenarios.workload.market.plan import Draft, Plan
 Blocks: TypeAlias = Iterator[list[Submission]]
 
 MAX_REMEDIES: Final = 4
-"""The number of missing conditions that are supplied for one step."""
+"""The maximum number of missing conditions that are supplied for one step."""
 OTHER_ODDS: Final = 5
 """Every settlement of a deal is obstructed, and at most one in this many other steps."""
 RENEWALS: Final = (tx.FxFixing, tx.PriceFixing, tx.VaultAttest)
-"""Half of the runs leave these out of the plan, and send them only as remedies."""
+"""Half of the runs leave these out of the plan, and send them only once a step lacks them."""
 
 
 class Obstructor:
@@ -48,6 +52,7 @@ class Obstructor:
         self._ledger: Final = ledger
         self._preview: Final = Preview(plan.genesis)
         self._seen: Final[Counter[object]] = Counter()
+        """How often each case has been tested in this run; see ``_is_due``."""
         self._block: list[Submission] = []
 
     def blocks(self) -> Blocks:
@@ -77,7 +82,8 @@ class Obstructor:
             yield from self._attempt(step)
 
     def _enabled(self, step: Submission | None) -> Effect:
-        """Supply what a step lacks, and return its effect then. Each refusal is sent too."""
+        """Supply what a step lacks, and return the effect that it then has. Before each remedy the
+        step is sent once, so that the audit also judges its refusal."""
         block = self._preview.block
         effect = effect_of(block, step)
         if any(key[0] in (kinds.CLAIM, kinds.DVP) for key in effect.entries):
@@ -93,6 +99,7 @@ class Obstructor:
         return effect
 
     def _obstructed(self, step: Submission | None, effect: Effect) -> Blocks:
+        """Send a step under changes of its conditions; ``effect`` is its effect without any."""
         plan = self._plan
         changes = Conditions(plan, self._preview.block, effect).changes()
         ignored: list[Change] = []
@@ -100,10 +107,13 @@ class Obstructor:
         for change in changes:
             if not (after := self._effect_after(change, step)):
                 continue
+            # The end of a block has no refusal code: it is refused if it settles nothing.
             is_refused = after.code not in (OK, RAISED) or not (step or after.postings)
             if after.equals(effect):
                 ignored.append(change)
             elif after.code == RAISED:
+                # The ledger raised an exception. Send exactly that case, so that the run reports
+                # it.
                 self._send_accepted(change.steps)
                 yield from self._attempt(step)
                 return
@@ -113,8 +123,10 @@ class Obstructor:
                 self._send_accepted(change.steps)
                 yield from self._attempt(step)
                 self._send_accepted(change.undo)
-        is_at_limit = any(it.kind in LIMITS for it in ignored)  # too rare to hide behind a lapse
+        # A step that exactly reaches a limit is rare, so no decisive change may take its place.
+        is_at_limit = any(change.kind in LIMITS for change in ignored)
         if decisive and not is_at_limit and plan.one_in(2 if _settles(step) else OTHER_ODDS):
+            # Prefer the first changes, which apply to few steps.
             made = [plan.stream.pick(list(decisive.values())[: plan.pick(1, 2, None)])]
             self._send_accepted(made[0].steps)
         else:
@@ -125,7 +137,8 @@ class Obstructor:
     def _accumulate(
         self, changes: list[Change], step: Submission | None, effect: Effect
     ) -> Iterator[Change]:
-        """Make and yield each change that, with those before it, leaves the step its effect."""
+        """Make and yield each change that, together with those before it, doesn't alter the step's
+        ``effect``."""
         for change in changes:
             if (after := self._effect_after(change, step)) and after.equals(effect):
                 self._send_accepted(change.steps)
@@ -141,7 +154,8 @@ class Obstructor:
         return effect_of(block, step) if change.steps else None
 
     def _is_due(self, case: object, odds: int) -> bool:
-        """Decide at random whether to test a case; less often the more often this run has."""
+        """Decide at random whether to test a case: once in ``odds`` times at first, and less often
+        with each test of it in this run."""
         is_due = self._plan.one_in(odds * (1 + self._seen[case]) ** 2)
         self._seen[case] += is_due
         return is_due
@@ -161,8 +175,9 @@ class Obstructor:
                 self._send(trial)
 
     def _accepted(self, block: BlockScope, draft: Draft) -> Trial | None:
+        """Try a transaction; None if the ledger refuses it, or if a signer is no participant."""
         if not all(
-            it in self._plan.participants.parties for it in (draft.sender, *draft.cosigners)
+            signer in self._plan.participants.parties for signer in (draft.sender, *draft.cosigners)
         ):
             return None
         trial = Trial(block, self._submission(draft))

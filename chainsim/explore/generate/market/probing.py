@@ -1,12 +1,16 @@
-"""Probes a planned market: inserts transactions that are drawn from the ledger's present state.
+"""Inserts random transactions that interfere with a market's planned ones, to test the ledger
+alone.
 
-A *probe* aims at an open deal or at the coming step. It tries transactions that name one of the
-entries involved, without committing them. Of the accepted ones it sends the one with the widest and
-rarest effect. It also sends refused ones, above all rare ones, for the audit to judge.
-Some amounts are first raised to the limit at which the ledger's answer changes.
+A *probe* aims at an open deal or at the next planned transaction (*step*). It tries transactions
+that name one of the ledger entries involved, without committing them (``Trial``). Of the accepted
+ones it sends the one with the widest and rarest effect. It also sends refused ones, above all rare
+ones, for the run's checks to judge. Some amounts are first raised to the limit at which the
+ledger's answer changes.
 
-Probes obstruct the plan. To let its life cycles finish, a probe that blocks a step may be undone,
-and refused steps are sent again once the ledger would accept them.
+Probes obstruct the plan. To let its deals finish, a probe that blocks a step may be undone, and
+refused steps are sent again once the ledger would accept them.
+
+An entry's key is a tuple of its kind and its names, such as ("account", "bank-a/cash").
 """
 
 from __future__ import annotations
@@ -35,9 +39,10 @@ from scenarios.workload.envelope import Approving
 from scenarios.workload.market.plan import Draft
 
 RATES: Final = (0, PPM // 3, PPM // 3, PPM)
-"""The mean numbers of probes before a step of usual size, of which each run draws one."""
+"""The mean number of probes (in millionths) before a step of usual size. Each run draws one."""
 USUAL_SIZE: Final = 8
-"""The kinds of entry that such a step reads. The probes grow with the square of this number."""
+"""The number of kinds of entry that a step of usual size reads. A step's probes grow with the
+square of its size."""
 TRIALS: Final = 5
 """The number of transactions that one probe tries."""
 DULL: Final = 10
@@ -59,21 +64,23 @@ class Prober:
         self._context: Final = context
         self._stream: Final = (stream := context.stream("probes"))
         self._rate: Final = stream.pick(RATES)
-        self._weights: Final = {it: _weight(it) for it in tx.BODIES}
+        self._weights: Final = {type_: _weight(type_) for type_ in tx.BODIES}
         """A type loses weight with each refusal, and regains it when it is accepted."""
         self._preview: Final = Preview(context.genesis)
         self._candidates: Final = Candidates(
-            self._preview, stream, sorted({it.at_us for it in plan})
+            self._preview, stream, sorted({step.at_us for step in plan})
         )
         self._models: Final[dict[str, list[Draft]]] = {type_: [] for type_ in tx.BODIES}
         """The planned transactions of each type, from which candidates copy fields."""
         self._seen: Final[Counter[Hashable]] = Counter()
-        """The number of trials with each signature."""
+        """The number of trials with each signature, which is the same for trials with similar
+        effects."""
         self._deals: Final[dict[Key, Trial]] = {}
         """The last step of each deal."""
         self._inserted: Final[dict[Key, Draft]] = {}
         """The last probe that wrote each entry."""
         self._waiting: list[Trial] = []
+        """The planned transactions that the ledger has refused so far."""
         self._candidates.learn(context.genesis.policies)
         for step in plan:
             if draft := _draft_of(step):
@@ -86,7 +93,8 @@ class Prober:
             self._preview.begin_block(ledger(), at_us)
             block = list(self._retried())
             deals = [step for key, step in self._deals.items() if self._is_open(key)]
-            for deal in self._stream.sample(deals, 2):  # those that reserve get more probes
+            # Probe two open deals. One whose last step moved or reserved value gets more probes.
+            for deal in self._stream.sample(deals, 2):
                 for _ in range(self._rounded(self._rate * (4 if deal.postings else 1) // 2)):
                     block += self._probe(deal)
             yield block + [sent for step in steps for sent in self._with_probes(step)]
@@ -99,6 +107,7 @@ class Prober:
         """Resend the planned transactions that the ledger refused earlier but would accept now."""
         waiting, self._waiting = self._waiting[-MAX_WAITING:], []
         for old in waiting:
+            # The result can differ only if an entry that the transaction read has changed.
             is_stale = any(self._preview.get(key) != value for key, value in old.read.items())
             trial = self._try(old.step) if is_stale else old
             if trial.code == OK:
@@ -135,6 +144,8 @@ class Prober:
                 self._weights[type_] = _weight(type_)
                 accepted.append((self._worth(trial, aim) // self._seen[signature], draft, trial))
                 continue
+            # The transaction was refused. Send it mainly if such refusals are rare, or if the
+            # ledger raised.
             self._weights[type_] = self._weights[type_] * 3 // 4
             odds = self._seen[signature] * (1 if target in trial.read else DULL)
             if trial.code == RAISED or stream.chance(2 * PPM // (1 + odds)):
@@ -142,10 +153,11 @@ class Prober:
         if not accepted:
             return
         worth, draft, trial = max(accepted, key=itemgetter(0))
+        # The best accepted transaction is sent with a probability of its score.
         if stream.chance(worth):
             if stream.bits(1):
                 trial, beyond = self._at_limit(draft, trial)
-                yield from (it.step for it in beyond)
+                yield from (refused.step for refused in beyond)
             self._inserted.update(dict.fromkeys(trial.written, draft))
             yield self._send(trial)
 
@@ -153,31 +165,35 @@ class Prober:
         """Score an accepted transaction, in ppm: higher if it writes more kinds of ledger entry,
         and low if it shares no entry with ``aim`` or only changes a deal's status."""
         worth = PPM * len({key[0] for key in trial.written})
-        is_step = DEALS & kinds_named_by(trial.step.type) and not trial.postings
-        is_apart = trial.written.keys().isdisjoint((*aim.read, *aim.written))
-        return worth // DULL if is_step or is_apart else worth
+        only_advances_deal = DEALS & kinds_named_by(trial.step.type) and not trial.postings
+        is_unrelated = trial.written.keys().isdisjoint((*aim.read, *aim.written))
+        return worth // DULL if only_advances_deal or is_unrelated else worth
 
     def _draft(self, target: Key, aim: Trial) -> Draft | None:
         """Generate a transaction that refers to the ledger entry ``target``, and to no kind of deal
         that ``aim`` doesn't touch. None if that fails."""
         stream, names = self._stream, self._preview.names
-        named = {it for it in SUBJECTS if not names[it].keys().isdisjoint(target[1:])}
+        named = {kind for kind in SUBJECTS if not names[kind].keys().isdisjoint(target[1:])}
         if set(self._preview.genesis.currencies).intersection(target):
             named.add(kinds.SERIES)
-        foreign = DEALS.difference(key[0] for key in (*aim.read, *aim.written))
-        types = _types_naming(frozenset(named), foreign)
-        limits = list(accumulate(self._weights[it] + 1 for it in types))
+        unrelated_deals = DEALS.difference(key[0] for key in (*aim.read, *aim.written))
+        types = _types_naming(frozenset(named), unrelated_deals)
+        # Pick a type by its weight.
+        weight_sums = list(accumulate(self._weights[name] + 1 for name in types))
         if not types:
             return None
-        type_ = types[bisect(limits, stream.below(limits[-1]))]
+        type_ = types[bisect(weight_sums, stream.below(weight_sums[-1]))]
         model = stream.pick(self._models[type_]) if self._models[type_] else None
         draft = self._candidates.draw(
             type_, target, stream.pick((model, _draft_of(aim.step), None))
         )
+        # Sometimes the co-signers give signed approvals instead, whose deadline may just have
+        # passed.
         if draft and draft.cosigners and not stream.below(8):
             until_us = self._preview.block.time_us + stream.pick((-1, 0, 0, PPM))
             terms = Approving(by=draft.cosigners, deadline=until_us, nonce=stream.bits(60))
             draft = replace(draft, cosigners=(), approving=terms)
+        # Decoding rejects a transaction that violates its schema.
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
 
     def _at_limit(self, draft: Draft, trial: Trial) -> tuple[Trial, list[Trial]]:
@@ -186,7 +202,9 @@ class Prober:
         old = getattr(draft.body, "amount", None)
         if not isinstance(old, int | tx.Money):
             return trial, []
-        unit = next((it.denomination for it in trial.read.values() if isinstance(it, Series)), 1)
+        unit = next(
+            (entry.denomination for entry in trial.read.values() if isinstance(entry, Series)), 1
+        )
 
         def tried(units: int) -> Trial:
             new = units * unit if isinstance(old, int) else replace(old, amount=units * unit)
@@ -198,15 +216,16 @@ class Prober:
             return trial, []
         while high - low > 1:
             middle = min(4 * low, (low + high) // 2)
-            if (found := tried(middle)).written.keys() == trial.written.keys():
-                low, trial = middle, found
+            if (attempt := tried(middle)).written.keys() == trial.written.keys():
+                low, trial = middle, attempt
             else:
-                high, beyond = middle, found
+                high, beyond = middle, attempt
         return (beyond, []) if beyond.code == OK else (trial, [beyond])
 
     def _undone(self, refused: Trial) -> Iterator[Submission]:
         """Yield a transaction that reverses the inserted one which blocked the step ``refused``. It
         is sought among the types with the same fields, such as UNFREEZE for FREEZE."""
+        # Take as the cause a probe that wrote one of the last two entries that the step read.
         cause = next(filter(None, map(self._inserted.get, list(refused.read)[:-3:-1])), None)
         if cause is None:
             return
@@ -218,6 +237,7 @@ class Prober:
             for draft in (replace(cause, body=cls(**fields), approving=None), *variants):
                 if draft and (trial := self._try(draft)).code == OK:
                     after = trial.then(refused.step)
+                    # The reversal helps if the step succeeds, or at least gets further.
                     if after.code == OK or len(after.read) > len(refused.read):
                         yield self._send(trial)
                         return
@@ -247,9 +267,9 @@ def _types_naming(wanted: frozenset[str], unwanted: frozenset[str]) -> list[str]
     """The transaction types that refer to all ``wanted`` kinds of entry and no ``unwanted`` one."""
     named = {type_: kinds_named_by(type_) & SUBJECTS for type_ in tx.BODIES}
     return [
-        it
-        for it, own in named.items()
-        if (own >= wanted if wanted else not own) and not own & unwanted
+        type_
+        for type_, referred in named.items()
+        if (referred >= wanted if wanted else not referred) and not referred & unwanted
     ]
 
 

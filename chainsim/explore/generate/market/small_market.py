@@ -1,4 +1,13 @@
-"""Cuts a market down to a few traders and series, so that its deals compete and overlap."""
+"""Cuts a market down to a few traders and series, so that its deals compete and overlap.
+
+A *market* is a workload that plans random *life cycles*, such as an auction from its announcement
+to its settlement. Its ``features`` name the kinds of life cycle, and its *near misses* are
+transactions that are almost valid. A *series* is a bond, a bill or a commodity token.
+
+``sweep.ledger_run`` executes the reduced scenarios on a ledger without a network. All choices come
+from named random streams of the scenario's seed. ``stream.below(n)`` is zero once in n draws, and a
+value that ``stream.pick`` is given twice is twice as likely.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +30,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
+    AccountSpec,
     GenesisSpec,
     PartySpec,
     RulesSpec,
@@ -37,14 +47,15 @@ from scenarios.workload.market.plan import Draft, Plan
 MAX_UNITS: Final = 9
 """The largest opening holding of a series, in units of its denomination."""
 _LATER_FEATURES: Final = ("limits", "shortfalls", "halts")
-"""The life cycles that need recent rules, which ``_with_later_features`` adds."""
+"""The kinds of life cycle that need a recent version of the ledger's rules."""
 _FEATURES: Final = [
     name
     for name, feature in FEATURES.items()
     if name not in _LATER_FEATURES
     for _ in range(min(feature.rounds, 12) ** 2 // 12)
 ]
-"""The kinds of life cycle. Long ones, which leave deals open, are listed more often."""
+"""The other kinds of life cycle, repeated to weight a random choice. Long ones leave deals open, so
+the weight grows with the square of the length: from 1 at four rounds to 12 at twelve or more."""
 _DEALS: Final = (
     *("exchanges", "queues", "servicing", "tenders", "tokens", "trades", "transfers"),
     *("auctions", "fails") * 2,
@@ -52,66 +63,79 @@ _DEALS: Final = (
 )
 """The life cycles that move value. Those with the most conditions are listed more often."""
 WIDE_CAP: Final = "1000000.00 USD"
+"""A raised cap on the value of all issues together."""
 APPLICANT: Final = "applicant"
+"""The id of an added exchange that has applied for a licence."""
 
 
 def small_market(scenario: Scenario) -> Scenario:
     """Reduce a scenario to its first market workload, with only a few kinds of deal. The genesis is
     reduced too, unless that makes it invalid."""
     stream = Stream(scenario.seed, "explore/small-market")
-    market = next(each for each in scenario.workload if isinstance(each, Market))
-    is_drawn = not market.features
+    market = next(workload for workload in scenario.workload if isinstance(workload, Market))
+    has_random_features = not market.features
     market = replace(
         market,
+        # "servicing" pays coupons and redemptions, which the reduced series owe within a week.
         features=market.features or (*stream.sample(_FEATURES, stream.pick((2, 4))), "servicing"),
         cycles=stream.pick((10, 16)),
         near_misses=stream.pick((0, 0, market.near_misses)),
-        stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
+        stop=_extended_stop_us(market, scenario),
     )
     scenario = _with_earlier_rules(replace(scenario, workload=(market,)))
-    moved = at_end_of_month(scenario)
-    small = _if_valid(moved, _small_genesis(moved, stream), stream) or scenario
-    return _with_later_features(small) if is_drawn else small
+    redated = at_end_of_month(scenario)
+    small = _with_genesis_if_valid(redated, _small_genesis(redated, stream), stream) or scenario
+    return _with_later_features(small) if has_random_features else small
 
 
 def few_deals(scenario: Scenario) -> Scenario:
     """Reduce a scenario to a few deals without near misses, which have time to settle late."""
     stream = Stream(scenario.seed, "explore/few-deals")
-    market = next(each for each in scenario.workload if isinstance(each, Market))
+    market = next(workload for workload in scenario.workload if isinstance(workload, Market))
     market = replace(
         market,
         features=market.features or tuple(stream.sample(_DEALS, 4)),
         cycles=8,
         near_misses=0,
-        stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
+        stop=_extended_stop_us(market, scenario),
     )
     scenario = replace(scenario, workload=(market,))
-    moved = at_end_of_month(scenario)
-    genesis = _with_other_custody(_small_genesis(moved, stream), stream)
-    if stream.below(4) and genesis.policies.programme_cap:  # it would refuse before other limits
+    redated = at_end_of_month(scenario)
+    genesis = _with_other_custody(_small_genesis(redated, stream), stream)
+    # The cap on all issues together would refuse a deal before the other limits are tested, so
+    # three seeds in four raise it.
+    if stream.below(4) and genesis.policies.programme_cap:
         genesis = replace(genesis, policies=replace(genesis.policies, programme_cap=WIDE_CAP))
-    return _if_valid(moved, genesis, stream) or scenario
+    return _with_genesis_if_valid(redated, genesis, stream) or scenario
 
 
 def with_rules(draft: Draft, plan: Plan) -> Draft:
-    """Give a new series several rules at once, with limits that its planned deals don't reach."""
+    """Give random compliance rules to the series that ``draft``, a planned transaction, defines.
+    Other transactions are returned as they are."""
     if not isinstance(body := draft.body, SeriesDefine):
         return draft
+    # The planned deals stay below this limit; ``obstruction`` adds those that reach it.
     limit = body.denomination * (10_000 if body.metal else 10**9 // body.denomination)
     rules = plan.pick(Rules(max_balance=limit), Rules(supply_limit=limit), Rules())
-    rules = Rules() if body.underlying else rules  # its asset is the limit
+    if body.underlying:
+        rules = Rules()  # the value of the underlying asset limits the issue already
     rules = replace(rules, topics=plan.pick((), ("accredited",)), countries=body.rules.countries)
     return replace(draft, body=replace(body, rules=rules))
 
 
+def _extended_stop_us(market: Market, scenario: Scenario) -> int:
+    """The time at which the market stops if it lasts a third longer, but no longer than the run."""
+    return min(scenario.duration, market.stop + (market.stop - market.start) // 3)
+
+
 def _with_later_features(scenario: Scenario) -> Scenario:
-    """Add each later life cycle to one in three small markets whose rules have it. A stream for
-    each leaves the deals of all other markets as they are."""
+    """Add each of ``_LATER_FEATURES`` to one market in three, if the ledger's rules support it."""
     [market] = scenario.workload
     assert isinstance(market, Market)
     for name in _LATER_FEATURES:
-        is_known = rules_version(scenario) >= FEATURES[name].since
-        if is_known and not Stream(scenario.seed, f"explore/{name}").below(3):
+        is_supported = rules_version(scenario) >= FEATURES[name].since
+        # Each feature has its own stream, so adding one doesn't change any other draw.
+        if is_supported and not Stream(scenario.seed, f"explore/{name}").below(3):
             market = replace(market, features=(*market.features, name))
     return replace(scenario, workload=(market,))
 
@@ -122,113 +146,170 @@ def _with_earlier_rules(scenario: Scenario) -> Scenario:
     if scenario.genesis.rules_version or stream.below(4):
         return scenario
     earlier = under_rules(scenario, stream.between(RULES_V1, RULES_V3))
-    return earlier if checked_genesis(earlier, cheap_keys(earlier))[0] else scenario
+    return earlier if _has_valid_genesis(earlier) else scenario
 
 
-def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario | None:
-    """Give a scenario ``genesis`` with random rules; None if that is invalid."""
+def _with_genesis_if_valid(
+    scenario: Scenario, genesis: GenesisSpec, stream: Stream
+) -> Scenario | None:
+    """Give a scenario ``genesis``, with random variations. None if the result is invalid."""
     small = with_latest_rules(replace(scenario, genesis=genesis))
+    # Only from version 5 of the rules on may a genesis lack the cap on all issues together.
     if rules_version(small) >= RULES_V5 and not stream.below(5):
         small = without_cap(small)
-    return with_unusual_genesis(small) if checked_genesis(small, cheap_keys(small))[0] else None
+    return with_unusual_genesis(small) if _has_valid_genesis(small) else None
+
+
+def _has_valid_genesis(scenario: Scenario) -> bool:
+    return bool(checked_genesis(scenario, cheap_keys(scenario))[0])
 
 
 def _with_other_custody(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
-    """Give some clients a separate account for cash, and move some accounts to other firms, one of
-    which has no licence yet. A guard that tests the wrong account or firm then answers wrongly."""
+    """Give some clients a separate account for cash, and move some accounts to other custodians,
+    one of which has no licence yet. A ledger that checks the wrong account or firm then errs."""
+    # A "vasp" (virtual asset service provider) is an exchange. This one has only a no-objection
+    # certificate (NOC), and one in three is registered for anti-money-laundering reports (goAML).
     applicant = PartySpec(
         id=APPLICANT, role="vasp", licence="NOC_GRANTED", goaml=not stream.below(3)
     )
     parties, accounts = (*spec.parties, applicant), []
-    exchanges = [it.id for it in parties if PARTY_ROLES[it.role or ""] == "vasp"]
-    firms = exchanges + [it.id for it in parties if PARTY_ROLES[it.role or ""] == "dealer"]
+    exchanges = [party.id for party in parties if _role(party) == "vasp"]
+    firms = exchanges + [party.id for party in parties if _role(party) == "dealer"]
     for account in spec.accounts:
-        parts, held = [account], account.balance or ()
+        parts = [account]
         if account.custodian and stream.bits(1):
-            cash = tuple(it for it in held if it.split()[-1] in (spec.currencies or ()))
-            parts = [
-                replace(account, balance=tuple(it for it in held if it not in cash)),
-                replace(account, id=f"{account.id}-cash", balance=cash),
-            ]
+            parts = _split_off_cash(account, spec)
         if account.custodian in exchanges and not stream.below(3):
-            parts = [replace(it, custodian=firms[-1]) for it in parts]  # a bank, if there is one
+            # The last firm is a bank (a "dealer"), if there is one.
+            parts = [replace(part, custodian=firms[-1]) for part in parts]
         for part in parts:
-            moves = (part.custodian or part.owner in firms) and not stream.below(5)
+            changes_custodian = (part.custodian or part.owner in firms) and not stream.below(5)
             firm = stream.pick(stream.pick((firms, exchanges)))
-            accounts.append(replace(part, custodian=firm) if moves else part)
+            accounts.append(replace(part, custodian=firm) if changes_custodian else part)
     return replace(spec, parties=parties, accounts=tuple(accounts))
 
 
+def _split_off_cash(account: AccountSpec, spec: GenesisSpec) -> list[AccountSpec]:
+    """Split an account into one with its securities and one with its cash."""
+    cash = _cash_of(account, spec)
+    securities = tuple(amount for amount in account.balance or () if amount not in cash)
+    return [
+        replace(account, balance=securities),
+        replace(account, id=f"{account.id}-cash", balance=cash),
+    ]
+
+
+def _cash_of(account: AccountSpec, spec: GenesisSpec) -> tuple[str, ...]:
+    """The opening balances of an account that are in a currency, such as "100.00 PKR"."""
+    currencies = spec.currencies or ()
+    return tuple(amount for amount in account.balance or () if amount.split()[-1] in currencies)
+
+
 def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
-    """Keep the accounts of one or two traders of each role, and give them one or two series.
-    The asset that backs a sukuk is worth only a few more units than they hold."""
-    spec, pick = merged(scenario), stream.pick
-    owners, dropped = {account.owner for account in spec.accounts}, set[str | None]()
-    roles = {PARTY_ROLES[it.role or ""] for it in spec.parties if it.id in owners}
-    for role in TRADING_ROLES:
-        ids = [
-            it.id for it in spec.parties if it.id in owners and PARTY_ROLES[it.role or ""] == role
-        ]
-        kept = pick((1, 1, 2)) if len(roles & set(TRADING_ROLES)) > 1 else 2
-        dropped.update(stream.sample(ids, max(0, len(ids) - kept)))
-    accounts = [it for it in spec.accounts if it.owner not in dropped]
+    """Keep the accounts of a few traders with their cash, and let them hold one or two series."""
+    spec = merged(scenario)  # the genesis with everything that it includes
+    accounts = _accounts_of_few_traders(spec, stream)
     if not accounts:
         return spec
-    currencies, series, values = spec.currencies or (), [], {}
-    held = {a.id: [it for it in a.balance or () if it.split()[-1] in currencies] for a in accounts}
-    for old in stream.sample(spec.series, pick((1, 2, 2))):
-        units = {id_: stream.between(1, MAX_UNITS) for id_ in held if stream.below(4)}
-        for id_, count in units.items() if not old.metal else ():
-            held[id_].append(_units(old, count))
-        limit = sum(units.values()) + stream.between(2, 12)
-        new = replace(old, rules=pick((old.rules, _rules(old, limit, stream))))
-        if not old.metal:
-            new = _paying_soon(new, first_business_day(scenario, spec), stream)
+    balances = {account.id: list(_cash_of(account, spec)) for account in accounts}
+    all_series, asset_values = [], {}
+    for series in stream.sample(spec.series, stream.pick((1, 2, 2))):
+        # Three accounts in four hold the series; none begins with a commodity token.
+        units = {id_: stream.between(1, MAX_UNITS) for id_ in balances if stream.below(4)}
+        if not series.metal:
+            for id_, count in units.items():
+                balances[id_].append(_amount_text(series, count))
+        # Only a few more units can be issued, so that deals reach the limit.
+        max_units = sum(units.values()) + stream.between(2, 12)
+        rules = stream.pick((series.rules, _draw_tight_rules(series, max_units, stream)))
+        changed = replace(series, rules=rules)
+        if not series.metal:
+            changed = _paying_soon(changed, first_business_day(scenario, spec), stream)
             if rules_version(scenario) >= RULES_V3:
-                new = replace(new, terms=_terms(new, pick(accounts).id, stream))
-        series.append(new)
-        if old.underlying:
-            face = parse_amount(old.denomination)
-            values[old.underlying] = show_amount(Amount(face.minor * limit, face.asset))
-    assets = tuple(replace(it, value=values.get(it.id, it.value)) for it in spec.assets)
-    funded = tuple(replace(it, balance=tuple(held[it.id])) for it in accounts)
+                tax_account = stream.pick(accounts).id
+                changed = replace(changed, terms=_draw_terms(changed, tax_account, stream))
+        all_series.append(changed)
+        if series.underlying:
+            # A sukuk (an Islamic bond) can be issued up to the value of the asset that backs it.
+            face = parse_amount(series.denomination)
+            value = Amount(face.minor * max_units, face.asset)
+            asset_values[series.underlying] = show_amount(value)
+    assets = (replace(old, value=asset_values.get(old.id, old.value)) for old in spec.assets)
+    funded = tuple(replace(account, balance=tuple(balances[account.id])) for account in accounts)
     return replace(
-        spec, accounts=funded, series=tuple(series), assets=assets, crowds=(), balances=()
+        spec,
+        accounts=funded,
+        series=tuple(all_series),
+        assets=tuple(assets),
+        crowds=(),
+        balances=(),
     )
 
 
-def _rules(series: SeriesSpec, limit: int, stream: Stream) -> RulesSpec:
+def _accounts_of_few_traders(spec: GenesisSpec, stream: Stream) -> list[AccountSpec]:
+    """The accounts that remain if only one or two traders of each role keep theirs."""
+    owner_ids = {account.owner for account in spec.accounts}
+    owners = [party for party in spec.parties if party.id in owner_ids]
+    trading_roles = {_role(party) for party in owners} & set(TRADING_ROLES)
+    dropped = set[str | None]()
+    for role in TRADING_ROLES:
+        ids = [party.id for party in owners if _role(party) == role]
+        # A deal needs two traders, so a role that is the only one keeps two.
+        keep_count = stream.pick((1, 1, 2)) if len(trading_roles) > 1 else 2
+        dropped.update(stream.sample(ids, max(0, len(ids) - keep_count)))
+    return [account for account in spec.accounts if account.owner not in dropped]
+
+
+def _draw_tight_rules(series: SeriesSpec, max_units: int, stream: Stream) -> RulesSpec:
     """Pick holding and transfer limits for a series that are low enough for a few deals to hit."""
     rules = RulesSpec(
-        max_balance=stream.pick((None, _units(series, 2 * MAX_UNITS + 1))),
-        supply_limit=stream.pick((None, _units(series, limit))),
-        topics=stream.pick(((), (), ("accredited",))),
+        # Just above two of the largest opening holdings.
+        max_balance=stream.pick((None, _amount_text(series, 2 * MAX_UNITS + 1))),
+        supply_limit=stream.pick((None, _amount_text(series, max_units))),
+        topics=stream.pick(((), (), ("accredited",))),  # the claims that a holder needs
         countries=stream.pick(((), (), (), ("PK",))),
         approval=not stream.below(3),
     )
-    window = replace(rules, window_days=stream.pick((1, 2)), window_limit=_units(series, 6))
-    return stream.pick((rules, window))
+    # Half of the series also let an owner send only six units within one or two days.
+    with_window = replace(
+        rules, window_days=stream.pick((1, 2)), window_limit=_amount_text(series, 6)
+    )
+    return stream.pick((rules, with_window))
 
 
 def _paying_soon(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
     """Change a series so that it pays a coupon or matures in the week after ``start``."""
     payday = start + timedelta(stream.between(3, 7))
-    if not series.coupon:
+    if not series.coupon:  # a bill, which pays only at maturity
         return replace(series, issue_date=payday - timedelta(weeks=12), maturity_date=payday)
+    # The bond is a year old on the payday, and one in three also matures then.
     maturity = add_months(payday, stream.pick((0, 12, 12)))
     return replace(series, issue_date=add_months(payday, -12), maturity_date=maturity)
 
 
-def _terms(series: SeriesSpec, account: str, stream: Stream) -> TermsSpec | None:
-    """Randomly give a series a tax, an earlier record date or a floating coupon."""
-    rates = {"AE": Decimal("7.5")}
-    tax = TaxSpec(account=account, rate=Decimal(15), countries=rates, issue_price=Decimal("96.5"))
+def _draw_terms(series: SeriesSpec, tax_account: str, stream: Stream) -> TermsSpec | None:
+    """Randomly give a series a tax, an earlier record date or a floating coupon. None stands for
+    the default terms."""
+    # The tax is 15 %, but half of that for holders from one country. The issue price is below
+    # par, so that there is a discount to tax.
+    tax = TaxSpec(
+        account=tax_account,
+        rate=Decimal(15),
+        countries={"AE": Decimal("7.5")},
+        issue_price=Decimal("96.5"),
+    )
     terms = replace(series.terms or TermsSpec(), tax=stream.pick((None, tax)))
     if series.coupon:
-        floating = stream.pick((terms.coupon_type, "floating"))
-        terms = replace(terms, record_days=stream.pick((None, 2)), coupon_type=floating)
+        coupon_type = stream.pick((terms.coupon_type, "floating"))
+        terms = replace(terms, record_days=stream.pick((None, 2)), coupon_type=coupon_type)
     return None if terms == TermsSpec() else terms
 
 
-def _units(series: SeriesSpec, count: int) -> str:
-    return f"{parse_amount(series.denomination or f'1 {series.id}').minor * count} {series.id}"
+def _role(party: PartySpec) -> str:
+    """The ledger's name for a party's role, for which scenarios may also use other words."""
+    return PARTY_ROLES[party.role or ""]
+
+
+def _amount_text(series: SeriesSpec, units: int) -> str:
+    """An amount of ``units`` times the series' denomination, as a scenario file states it."""
+    return f"{parse_amount(series.denomination or f'1 {series.id}').minor * units} {series.id}"

@@ -1,7 +1,11 @@
 """Trial executions: what a transaction would do at some point of a ledger's next block.
 
-Trials only guide the search, and no verdict depends on them. They ignore the request's envelope,
-and the trades that expire at the start of a block.
+``probing`` and ``obstruction`` use trials to choose the transactions that they send. A trial
+records the *entries* of the ledger's state that it reads and writes; an entry's key is its kind
+followed by its names, such as ("account", "bank-a/cash").
+
+Trials only guide the search, and no verdict depends on them. They ignore the request that would
+carry the transaction, and the trades that expire at the start of a block.
 """
 
 from __future__ import annotations
@@ -41,7 +45,7 @@ class Trial(TxContext):
     def __init__(self, block: BlockScope, step: Submission) -> None:
         transaction = decode_under(block.rules_version, step.operation)
         signers = (*step.cosigners, *(transaction.approvers if transaction else ()))
-        cosigners = tuple(filter(None, (block.get((kinds.PARTY, it)) for it in signers)))
+        cosigners = tuple(filter(None, (block.get((kinds.PARTY, id_)) for id_ in signers)))
         super().__init__(block, block.get((kinds.PARTY, step.party)), cosigners)
         self.step: Final = replace(step, at_us=block.time_us)
         self.read: Final[dict[Key, object]] = {}
@@ -58,6 +62,7 @@ class Trial(TxContext):
         self.written: Final[dict[Key, object]] = self._changes if self.code == OK else {}
 
     def get(self, key: Any) -> Any:
+        """Read an entry, and record the first value that this trial saw for it."""
         value = super().get(key)
         self.read.setdefault(key, value)
         return value
@@ -72,7 +77,11 @@ class Trial(TxContext):
         """A key that groups trials with similar effects: the transaction's type, its result code,
         and the structure of the entries that it wrote (or else read)."""
         entries = (self.written or self.read).items()
-        return self.step.type, self.code, frozenset((key[0], _shape(it)) for key, it in entries)
+        return (
+            self.step.type,
+            self.code,
+            frozenset((key[0], _shape(value)) for key, value in entries),
+        )
 
 
 class Effect(NamedTuple):
@@ -99,10 +108,10 @@ def effect_of(block: BlockScope, step: Submission | None) -> Effect:
     """Try a transaction, or for None the settlement cycle that ends the block."""
     if step:
         trial = Trial(block, step)
-        written = {key: it for key, it in trial.written.items() if it is not None}
+        written = {key: value for key, value in trial.written.items() if value is not None}
         return Effect(trial.code, trial.postings, trial.read | written)
     effect, block = Effect(OK, [], {}), fork(block)
-    block.state.agenda = None  # it would remember what an earlier trial found blocked
+    block.state.agenda = None  # this cache remembers which payments an earlier trial found blocked
     changes: dict[Key, object] = block.changes
     try:
         for _, action in queue_cycle.run(block):
@@ -123,7 +132,8 @@ class Preview:
         self.genesis: Final = genesis
         self._state: Final = first_state(genesis).copy()
         self.names: Final[defaultdict[str, dict[str, None]]] = defaultdict(dict)
-        """For each kind of entry, the first names in the keys that it had before the block."""
+        """For each kind of entry, the names of those that existed before the block, as an ordered
+        set. A name is the first part of a key after the kind."""
         self._index(self._state.values)
 
     def begin_block(self, ledger: Ledger, time_us: int) -> None:

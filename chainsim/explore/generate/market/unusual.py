@@ -1,5 +1,10 @@
 """Gives some small markets what a scenario seldom has: the end of a month or of the calendar,
-uncommon terms of series, and uncommon relations between parties."""
+uncommon terms of series, and uncommon relations between parties.
+
+``small_market`` applies these changes to the scenarios with which the ledger is tested alone. A
+*series* is a bond, a bill or a commodity token. Its rules may list *topics*: claims such as
+"accredited" that a trusted firm must have made about each holder.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +38,7 @@ from scenarios.values.money import Amount, parse_amount, show_amount
 ODDS: Final = 3
 """One small market in this many gets each kind of change, independently of the others."""
 RARE_ODDS: Final = 10
-"""The same for a change that makes the ledger refuse whole deals."""
+"""One small market in this many gets a change that makes the ledger refuse whole deals."""
 LAST_MONTHS: Final = (1, 2, 7, 12)
 """The months at whose end a run may start: long ones, February, and the last of the calendar."""
 TINY_DENOMINATION: Final = 5
@@ -48,10 +53,12 @@ def at_end_of_month(scenario: Scenario) -> Scenario:
     old = scenario.calendar.start
     if old is None or spec.calendar is not None or stream.below(ODDS):
         return scenario
+    # Count back a few days from the first of the following month, and move to a business day.
     next_month = add_months(date(old.year + 1, 1, 1), stream.pick(LAST_MONTHS))
     start = payment_day(next_month - timedelta(stream.between(3, 7)), closed_days(spec))
     # With a holiday, the calendar covers only that year, so the days of the next can't be opened.
     holiday = start + timedelta(stream.pick((-7, 1, 2)))
+    # The exchange rates (``fx``) move with the start.
     fx = tuple(replace(fix, date=fix.date + (start - old)) for fix in scenario.genesis.fx)
     genesis = replace(scenario.genesis, calendar=(holiday,), fx=fx)
     return replace(scenario, calendar=replace(scenario.calendar, start=start), genesis=genesis)
@@ -62,7 +69,7 @@ def with_unusual_genesis(scenario: Scenario) -> Scenario:
     stream, spec = Stream(scenario.seed, "explore/unusual"), scenario.genesis
     rules = RuleSet(rules_version(scenario))
     if rules.custom_terms and not stream.below(ODDS):
-        series = (_with_longer_rules(_with_other_terms(it, rules, stream)) for it in spec.series)
+        series = (_with_longer_rules(_with_other_terms(old, rules, stream)) for old in spec.series)
         spec = replace(spec, series=tuple(series))
     if spec.series and not stream.below(RARE_ODDS):
         spec = _with_second_issuer(spec)
@@ -80,7 +87,7 @@ def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> Ser
     """Draw the conventions of a series, and perhaps a tiny denomination."""
     if series.metal or not series.denomination:
         return series
-    own = replace(
+    new_terms = replace(
         series.terms or TermsSpec(),
         day_count=stream.pick(get_args(terms.DayCount)[1:]),  # a bill can't have the first
         business_day=stream.pick(get_args(terms.BusinessDay)),
@@ -90,18 +97,20 @@ def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> Ser
         tiny = Amount(TINY_DENOMINATION, parse_amount(series.denomination).asset)
         series = replace(series, denomination=show_amount(tiny))
     if not series.coupon or not series.maturity_date or not series.issue_date:
-        return replace(series, terms=own)
+        return replace(series, terms=new_terms)
     # An early record date leaves more deals between it and the payment.
-    own = replace(own, record_days=stream.between(1, 4), month_end=bool(stream.bits(1)))
+    new_terms = replace(new_terms, record_days=stream.between(1, 4), month_end=bool(stream.bits(1)))
     if rules.coupon_terms:
-        own = replace(own, last_period_yield=stream.pick(get_args(terms.LastPeriodYield)))
+        new_terms = replace(
+            new_terms, last_period_yield=stream.pick(get_args(terms.LastPeriodYield))
+        )
     if stream.below(3):
         # A last period of a few days puts two record dates into one run.
         maturity = add_months(series.issue_date, 12) + timedelta(stream.between(1, 3))
-        return replace(series, maturity_date=maturity, terms=replace(own, stub="short-last"))
+        return replace(series, maturity_date=maturity, terms=replace(new_terms, stub="short-last"))
     # The series is held already, but an auction has yet to set its coupon.
-    own = replace(own, coupon_type="fixed", bids="coupon")
-    return replace(series, coupon=Decimal(0), terms=own)
+    new_terms = replace(new_terms, coupon_type="fixed", bids="coupon")
+    return replace(series, coupon=Decimal(0), terms=new_terms)
 
 
 def _with_longer_rules(series: SeriesSpec) -> SeriesSpec:
@@ -131,13 +140,17 @@ def _with_banks_as_clients(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
     owners = [account.owner for account in spec.accounts if account.owner in banks]
     if not owners:
         return spec
-    keeper = stream.pick(owners)
-    accounts = (replace(it, custodian=keeper) if it.owner in banks else it for it in spec.accounts)
+    custodian = stream.pick(owners)
+    accounts = (
+        replace(account, custodian=custodian) if account.owner in banks else account
+        for account in spec.accounts
+    )
     return replace(spec, accounts=tuple(accounts))
 
 
 def _with_untrusted_role(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
-    """Trust the licensor or the exchanges for no topic. Banks still make the claims for deals."""
+    """Stop trusting the claims of the licensor ("pvara") or of the exchanges ("vasp"), on any
+    topic. Banks still make the claims that deals need."""
     untrusted = stream.pick(("pvara", "vasp"))
     topics = {
         entry.topic: tuple(role for role in entry.issuers if role != untrusted)

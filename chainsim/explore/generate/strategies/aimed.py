@@ -1,16 +1,18 @@
-"""The strategy ``aimed``: short runs whose faults react to the messages that validators send.
+"""The search strategy ``aimed``: short runs whose faults react to the messages that validators
+send.
 
-It knows no protocol. Whenever a validator sends something new, ``Aimer`` may
+It works with any protocol; a *view* may also be a round or a term. Whenever a validator sends
+something new, ``Aimer`` may
 
-- lose, delay or repeat that kind of message in that term, for some receivers;
-- crash the sender just afterwards, above all if it has unsynced writes;
-- take the sender away for a few time-outs, above all if it leads;
+- lose, delay or repeat that kind of message in that view, for some receivers (a ``mangle`` fault);
+- crash the sender for an instant (a *blink*), above all if it has unsynced writes;
+- take the sender away for a few time-outs (an *absence*), above all if it leads;
 - restart the sender just before an older, delayed message reaches it.
 
-It may also isolate the first validator that decides an index.
+It may also isolate the first validator that decides a sequence number.
 
-Each of these is an ordinary fault, so the scenario with all of them replays and shrinks. Every run
-picks its own probabilities (swarm testing), and so omits some kinds of fault.
+Each of these is an ordinary fault, so the scenario with all of them can be replayed and shrunk.
+Every run picks its own probabilities (swarm testing), and so omits some kinds of fault.
 """
 
 from __future__ import annotations
@@ -42,13 +44,14 @@ from scenarios.support.rng import PPM, Stream
 from scenarios.workload.requests import Requests
 
 KINDS: Final = ("mangle", "crash", "isolate", "clog", "partition")
+"""The kinds of fault that can be aimed. A ``clog`` holds a link's messages back until it ends."""
 DECIDED: Final = "committed"
 RATES: Final = (1, 2, 2, 4)
-"""Requests in two time-outs."""
+"""The possible numbers of requests in two time-outs; each run picks one."""
 LENGTHS: Final = (6, 10, 14)
-"""The time-outs in which faults begin."""
+"""The possible lengths, in time-outs, of the period in which faults begin."""
 QUIET: Final = 2
-"""The time-outs for which requests go on after that."""
+"""The number of time-outs for which requests go on after the last fault may begin."""
 SLOW_CHANCE: Final = 40_000
 """The probability (ppm) that a message takes longer than the protocol's time-outs allow for.
 Such runs can be costly: if the time-outs don't grow, the verdict takes hundreds of views, because
@@ -86,7 +89,9 @@ def short_run(
         slowness = [Link(from_=cast.ids, to=cast.ids, latency=latency_us, at=1, until=until_us)]
     model = replace(model, byzantine=model.byzantine // 2)
     quiet_us = stop_us - QUIET * cast.timeout_us  # later requests get no help from an attacker
-    lasting = [until_last_request(it, quiet_us) for it in lasting_faults(scenario, model, stream)]
+    lasting = [
+        until_last_request(fault, quiet_us) for fault in lasting_faults(scenario, model, stream)
+    ]
     return with_faults(scenario, [*slowness, *lasting])
 
 
@@ -102,7 +107,7 @@ def aimed_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     # An aimed crash ends in a restart, after which the validator must know its votes.
     if not (conduct(base).remembers_votes and declared(base).has_disk):
         excluded.add("crash")
-    return tuple(it for it in drawn_kinds(model) if it in {*KINDS, BYZANTINE} - excluded)
+    return tuple(kind for kind in drawn_kinds(model) if kind in {*KINDS, BYZANTINE} - excluded)
 
 
 class Sending(NamedTuple):
@@ -130,29 +135,33 @@ class Aimer:
         assert isinstance(requests, Requests)
         self.stop_us: Final = requests.stop - QUIET * self._cast.timeout_us
         """No fault is aimed at a later message."""
-        self._left = MAX_FAULTS
+        self._faults_left = MAX_FAULTS
         self._sends: Final[Counter[tuple[str, str, int]]] = Counter()
         """The sends so far, by sender, type and view."""
         self._last_us: Final[dict[tuple[str, int], int]] = {}
         """The time of the last send, by type and view."""
         self._seen: Final[set[tuple[object, ...]]] = set()
+        """The messages so far, both with and without their senders."""
         self._absent_until_us: Final[list[int]] = []
+        """The end of each absence so far."""
         self._mangled_until_us = self._decided = 0
         self._held: Final[dict[str, list[tuple[int, int]]]] = {id_: [] for id_ in self._cast.ids}
         """For each validator, the view and the earliest arrival of the messages delayed for it."""
-        # The odds of this run, in percent.
+        # The odds of this run, in percent. Those of a kind of fault that isn't allowed are zero.
         pick = self._stream.pick
         self._mangle: Final = pick((0, 15, 35, 60)) * ("mangle" in self._kinds)
-        self._repeat: Final = pick((0, 0, 30))
-        self._delay: Final = pick((30, 70))
-        self._leave: Final = pick((10, 30, 80))
+        self._repeat: Final = pick((0, 0, 30))  # a mangled message is repeated,
+        self._delay: Final = pick((30, 70))  # or else delayed rather than lost
+        self._leave: Final = pick((10, 30, 80))  # a sender becomes absent
+        # The first validator that decides is isolated.
         self._hide: Final = pick((0, 30, 90)) * ("isolate" in self._kinds)
+        # The last message before an absence or a blink is mangled too.
         self._with_last_words: Final = pick((0, 50, 100)) * ("mangle" in self._kinds)
         crashes = "crash" in self._kinds
         self._blink: Final = crashes * pick((0, 0, 5, 20))
         self._blink_unsynced: Final = crashes * pick((0, 10, 40))
         self._blink_before_held: Final = crashes * pick((0, 30, 100))
-        self._blackout: Final = pick((0, 0, 30))
+        self._blackout: Final = pick((0, 0, 30))  # a blink hits all validators
 
     def faults_for(self, sending: Sending) -> list[Fault]:
         """Choose the faults to inject in reaction to a message. A ``mangle`` fault hits that
@@ -163,7 +172,12 @@ class Aimer:
         self._last_us[type_, view] = now_us
         # A message that is only repeated, such as a heartbeat, is new once in each time-out.
         message = type_, view, sending.sequence, now_us // self._cast.timeout_us
-        if self._left <= 0 or (node, *message) in self._seen or now_us < 2 or view > MAX_VIEW:
+        if (
+            self._faults_left <= 0
+            or (node, *message) in self._seen
+            or now_us < 2
+            or view > MAX_VIEW
+        ):
             return []
         is_new = message not in self._seen
         self._seen.update((message, (node, *message)))
@@ -175,19 +189,19 @@ class Aimer:
             rarity = 1 if last_us is None else RARER
             if has_last_words or (is_new and self._chance(self._mangle, rarity)):
                 faults += self._mangled(sending, 1 if last_us is None else now_us - 1)
-        self._left -= len(faults)
+        self._faults_left -= len(faults)
         return faults
 
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
         """Sometimes isolate the first validator that decides ``sequence``. That hides the decision,
         so the others must reach the same one from their votes alone."""
-        if sequence <= self._decided or self._left <= 0:
+        if sequence <= self._decided or self._faults_left <= 0:
             return []
         self._decided = sequence
         is_disturbed = now_us < max([self._mangled_until_us, *self._absent_until_us])
         if not self._chance(self._hide, 1 if is_disturbed else RARER):
             return []
-        self._left -= 1
+        self._faults_left -= 1
         when = When(event=DECIDED, node=node, sequence=sequence)
         return [Isolate(node=node, when=when, for_=self._absence_us(now_us))]
 
@@ -248,9 +262,10 @@ class Aimer:
         if is_hit or (sending.is_unsynced and self._chance(self._blink_unsynced)):
             nodes = self._cast.ids if self._chance(self._blackout) else (node,)
             faults.append(Crash(nodes=nodes, when=self._just_after(sending), for_=BLINK_US))
-        for held in [it for it in self._held[node] if it[0] <= sending.view]:
-            self._held[node].remove(held)
-            at_us = held[1] - 2 * BLINK_US
+        # A delayed message of this or an earlier view may find the sender freshly restarted.
+        for held_view, arrival_us in [held for held in self._held[node] if held[0] <= sending.view]:
+            self._held[node].remove((held_view, arrival_us))
+            at_us = arrival_us - 2 * BLINK_US
             if at_us > sending.now_us and self._chance(self._blink_before_held):
                 faults.append(Crash(node=node, at=at_us, for_=BLINK_US))
         return faults
@@ -260,6 +275,7 @@ class Aimer:
             self._held[receiver].append((view, until_us))
 
     def _just_after(self, sending: Sending) -> When:
+        """A trigger that fires as soon as this message has been sent."""
         _, node, type_, view = sending[:4]
         count = self._sends[node, type_, view]
         return When(event=SENT, node=node, type=type_, view=view, count=count)

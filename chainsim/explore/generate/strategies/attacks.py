@@ -1,8 +1,13 @@
-"""Attacks for ``explore --worst``: faults of a few validators' own machines and links.
+"""Generates and mutates attacks for ``explore --worst``, which searches for the worst value of a
+figure.
 
-A sweep's faults may stop every validator for a while, which makes any figure arbitrarily bad. So an
-attack touches only its attackers, and the network must tolerate losing them for good. It leaves the
-rest of the scenario, seed included, as it is.
+An ordinary search may stop every validator for a while, which makes any figure arbitrarily bad. So
+an *attack* has only faults of a few validators' own machines and links, and the network must
+tolerate losing those attackers for good (the *fault budget*). It leaves the rest of the scenario,
+seed included, as it is.
+
+A fault is *sustained* if it lasts for the whole workload. In a long scenario, faults are instead
+moved to its *business*, the moments at which something is planned.
 """
 
 from __future__ import annotations
@@ -49,7 +54,8 @@ START_US: Final = 10_000
 STEP: Final = 1_000
 """Tuned values are multiples of this: milliseconds, or thousandths."""
 LIMITS: Final = {"probability": PPM, "factor": 1_000 * PPM}
-"""The largest tuned value of each unit but times, which stay within the scenario's duration."""
+"""The largest value to which a mutation may scale a number, by its unit. Times are limited by the
+scenario's duration."""
 
 
 class Attack(NamedTuple):
@@ -89,7 +95,9 @@ class Attacks:
         end_us = min(base.duration, self._cast.busy_us + OVERRUN * self._cast.timeout_us)
         self._end_us: Final = self.business.end_us if self.business else end_us
         kinds = [*drawn_kinds(self._model), *rare_kinds(self._model)]
-        if "partition" not in model.kinds:  # like isolate, but it cuts off the attacker's clients
+        # A partition acts like ``isolate``, but also cuts off the attacker's clients, so it is used
+        # only if the user names it.
+        if "partition" not in model.kinds:
             kinds = [kind for kind in kinds if kind != "partition"]
         behaviours = possible(behaviours_of(self._model), self._cast.protocol)
         self.behaviours: Final = behaviours if BYZANTINE in kinds else ()
@@ -98,8 +106,8 @@ class Attacks:
         """The behaviours and fault kinds that an attack may use."""
         if not self.methods:
             raise CantDraw("none of the chosen faults is one that a validator can cause")
-        if len(found := self.team(())) < self.count:
-            allowed = f"the fault budget of {base.name} allows {plural(len(found), 'attacker')}"
+        if len(team := self.team(())) < self.count:
+            allowed = f"the fault budget of {base.name} allows {plural(len(team), 'attacker')}"
             among = f" among {', '.join(self.named)}" if self.named else ""
             remedy = "use chainsim attack to see what a larger coalition can do"
             raise CantDraw(f"{allowed}{among}, not {self.count}; {remedy}")
@@ -111,7 +119,8 @@ class Attacks:
         for id_ in self.named or dict.fromkeys((*preferred, *self._cast.ids)):
             if len(team) < min(self.count, self._cast.f):
                 lost = with_faults(self.base, [Crash(nodes=(*team, id_), at=1)])
-                team += (id_,) * (lost.faults != self.base.faults)
+                if lost.faults != self.base.faults:  # the budget has accepted their loss
+                    team += (id_,)
         return team
 
     def admit(self, attack: Attack) -> Attack:
@@ -154,6 +163,8 @@ class Attacks:
         team, faults = attack.attackers, list(attack.faults)
         fault = faults.pop(index := stream.below(len(faults)))
         new: tuple[Fault | None, ...]
+        # The cases are: other attackers; add the donor's faults; add a new fault; draw this fault
+        # again; make it last or recur; move it to other business; and otherwise scale one number.
         match stream.below(12):
             case 0:
                 return _moved(attack, self.team(tuple(stream.sample(self._cast.ids, len(team)))))
@@ -198,15 +209,19 @@ class Attacks:
     def _tuned(self, fault: Fault, stream: Stream) -> Fault | None:
         """Scale one number of a fault, usually upwards, or set it to just below a time-out."""
         sustained = {"at": START_US, "for_": self._end_us - START_US, "until": self._end_us}
-        quantities = [it for it in _quantities(fault) if (it[0], it[2]) not in sustained.items()]
-        if self.business:  # a scaled time of day would miss the business
-            quantities = [it for it in quantities if it[0] != "at"]
+        # The times of a sustained fault stay. A scaled start would miss the business.
+        quantities = [
+            (name, unit, value)
+            for name, unit, value in _quantities(fault)
+            if (name, value) not in sustained.items() and not (self.business and name == "at")
+        ]
         if not quantities:
             return fault
         name, unit, value = stream.pick(quantities)
         if not value or (unit == "duration" and stream.chance(PPM // 3)):
             value = self._near_timeout_us(stream)
         else:
+            # Multiply or divide by a factor between 33/32 and 2.
             grown = 32 + (32 >> stream.below(6))
             value = value * 32 // grown if stream.chance(PPM // 3) else value * grown // 32
         size = _rounded(min(abs(value), LIMITS.get(unit, self.base.duration)))
@@ -223,6 +238,7 @@ def _quantities(fault: Fault) -> Iterator[tuple[str, str, int | None]]:
     for field in fields(fault):
         value = getattr(fault, field.name)
         if value != field.default or (field.name == "delay" and has_delay):
+            # A field's unit is in the metadata of its ``Annotated`` type.
             for type_ in (field.type, *get_args(field.type)):
                 for meta in getattr(type_, "__metadata__", ()):
                     if unit := (meta.extra or {}).get("unit"):

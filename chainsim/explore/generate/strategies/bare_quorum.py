@@ -1,9 +1,10 @@
 """Draws runs that end with a bare quorum, in which no honest validator can be spared.
 
-A spare validator hides a peer that has recovered badly, and a spare source hides a state transfer
-that can't leave a bad one. Here one validator, the *laggard*, falls behind a growing chain, and its
-return meets obstacles. During or after that return, f others, the *deserters*, stop voting for
-good. The load goes on for more than a window, so the laggard must vote and move its watermarks.
+A spare validator hides a peer that has recovered badly. Likewise, a spare *source* (a peer that
+serves a state transfer) hides a transfer that can't switch away from a bad source. Here one
+validator, the *laggard*, falls behind a growing chain, and its return meets obstacles. During or
+after that return, f others, the *deserters*, stop voting for good. The load goes on for more than a
+window of blocks, so the laggard must vote and move its watermarks.
 """
 
 from __future__ import annotations
@@ -33,27 +34,30 @@ from scenarios.values.units import HOUR_US
 from scenarios.workload.transfers import Transfers
 
 CHANCE: Final = 220_000
-"""Probability (ppm) that such a run replaces the timed faults of a seed."""
+"""Probability (ppm) that a seed gets a bare-quorum run instead of its faults at random times."""
 ENTRY_CHANCE: Final = 300_000
-"""Probability (ppm) that its clients send through entry nodes."""
+"""Probability (ppm) that the clients of a bare-quorum run send through chosen validators (entry
+nodes)."""
 CRASH_CHANCE: Final = 250_000
 """Probability (ppm) that a deserter is an honest source, which crashes after the transfer."""
 ONE_TYPE_CHANCE: Final = 300_000
 """Probability (ppm) that a deserter goes on sending one type of message."""
 DESERTIONS: Final = (0, 2, 4, 8, 14)
-"""Time-outs from the laggard's return to the desertion. An early one stops the chain until the
-laggard votes; before a late one, new checkpoints overtake its transfer."""
+"""The possible numbers of time-outs from the laggard's return to the desertion. An early desertion
+stops the chain until the laggard votes; before a late one, new checkpoints overtake its
+transfer."""
 
 
 def draw_bare_quorum(
     base: Scenario, model: FaultModel, seed: int, offered_ppm: int = PPM
 ) -> Scenario | None:
-    """Return such a run for some seeds, if the base and the model allow it; otherwise None.
-    ``offered_ppm`` is the share of all seeds for which this function is called."""
+    """Return a bare-quorum scenario for some seeds, if the base scenario and the fault model allow
+    it; otherwise None. ``offered_ppm`` is the share of all seeds for which this function is
+    called."""
     stream = Stream(seed, "explore/bare-quorum")
     if not stream.chance(min(PPM, CHANCE * PPM // offered_ppm)) or not _is_allowed(base, model):
         return None
-    # Small validator sets pay for the additional blocks.
+    # The additional blocks are costly, so take the smallest of three random sizes.
     sizes = model.sizes and (min(stream.pick(model.sizes) for _ in range(3)),)
     scenario = draw_environment(base, replace(model, sizes=sizes, slow_network=0), seed, stream)
     cast = cast_of(scenario)
@@ -80,7 +84,8 @@ def draw_bare_quorum(
 
 
 def _is_allowed(base: Scenario, model: FaultModel) -> bool:
-    """Whether the protocol has the shipped recovery, and any fault and traffic may be added."""
+    """Whether the protocol recovers as chainsim's PBFT or QBFT does, and any fault and traffic may
+    be added."""
     protocol = declared(base)
     is_restricted = model.kinds or model.behaviours or not model.byzantine or base.faults
     takes_load = has_room(base, model)
@@ -88,6 +93,7 @@ def _is_allowed(base: Scenario, model: FaultModel) -> bool:
 
 
 def _absence(draw: Draw) -> Absence:
+    """Assign the roles, and take the laggard away for three to seven time-outs."""
     stream, cast = draw.stream, draw.cast
     laggard, *others = stream.sample(cast.ids, len(cast.ids))
     at_us = 1 + stream.below(cast.timeout_us >> stream.below(3) or 1)

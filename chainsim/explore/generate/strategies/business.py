@@ -1,8 +1,10 @@
-"""Keeps the attacks of ``explore --worst`` around the business of a long scenario.
+"""Keeps the attacks of ``explore --worst`` around the *business* of a long scenario: its planned
+steps.
 
-Such a scenario is idle nearly all the time. A brief fault at a random time would hit nothing, so it
-is aimed at a step. A lasting fault that prevents skipping would cost every idle hour, so it rests
-in the gaps between the steps.
+Such a scenario is idle nearly all the time, and the simulator skips idle time. A brief fault at a
+random time would hit nothing, so it is aimed at a step. A lasting fault that prevents skipping
+would make every idle hour cost CPU time, so it *rests* (is switched off) in the *gaps* between the
+steps.
 """
 
 from __future__ import annotations
@@ -27,9 +29,11 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 AFTERMATH: Final = 8
-"""The time-outs for which an attack outlasts a step, even if no request waits any more."""
+"""The number of time-outs for which an attack outlasts a step, even if no request waits any
+more."""
 TWIN_REST_US: Final = 600_000_000
-"""A twin rests only in longer gaps than this, because each new one must rebuild the ledger."""
+"""The shortest gap in which a *twin*, a second copy of a Byzantine validator, rests. It is long
+because each new twin must rebuild the ledger."""
 
 
 class Business:
@@ -38,9 +42,11 @@ class Business:
     def __init__(self, base: Scenario) -> None:
         timeout_us = cast_of(base).timeout_us
         self._lead_us: Final = timeout_us // 4
+        """How long before a step a fault may begin."""
         self._moments_us: Final = moments_of(base, plan_of(base), FaultModel())
         aftermath_us, last_us = AFTERMATH * timeout_us, self._moments_us[-1]
         self.end_us: Final = min(base.duration, last_us + aftermath_us)
+        # The two added moments make the first gap start at 0, and the last one end with the run.
         between = pairwise((-aftermath_us, *self._moments_us, base.duration + self._lead_us))
         gaps = ((before + aftermath_us, after - self._lead_us) for before, after in between)
         self._gaps: Final = [(from_us, to_us) for from_us, to_us in gaps if from_us < to_us]
@@ -53,35 +59,41 @@ class Business:
         first = faults[0]
         lead_us = stream.below(min(self._lead_us, first.length_us() or self._lead_us) + 1)
         shift_us = max(1, stream.pick(self._moments_us) - lead_us) - (first.at or 0)
-        return [replace(it, at=(it.at or 0) + shift_us) for it in faults]
+        return [replace(fault, at=(fault.at or 0) + shift_us) for fault in faults]
 
     def gaps_during(self, waits: Iterable[tuple[int, int]]) -> set[int]:
         """The starts of the gaps that overlap any of the intervals ``waits``."""
-        found: set[int] = set()
+        starts_us: set[int] = set()
         for from_us, to_us in waits:
             first = bisect_right(self._gaps, from_us, key=itemgetter(1))
             last = bisect_left(self._gaps, to_us, key=itemgetter(0))
-            found.update(start_us for start_us, _ in self._gaps[first:last])
-        return found
+            starts_us.update(start_us for start_us, _ in self._gaps[first:last])
+        return starts_us
 
     def confined(self, attacked: Scenario, bridged_us: Collection[int]) -> Scenario:
         """Split each added fault that prevents skipping into one for each period of business. It
         doesn't rest in the gaps that start at ``bridged_us``."""
-        own = self._base.faults
-        parts = (part for it in attacked.faults[len(own) :] for part in self._parts(it, bridged_us))
-        return replace(attacked, faults=(*own, *parts))
+        base_faults = self._base.faults
+        added = attacked.faults[len(base_faults) :]
+        parts = (part for fault in added for part in self._parts(fault, bridged_us))
+        return replace(attacked, faults=(*base_faults, *parts))
 
     def _parts(self, fault: Fault, bridged_us: Collection[int]) -> Iterator[Fault]:
+        """Yield a copy of a fault for each period between its rests."""
         start_us = fault.at or 0
         length_us = fault.length_us() or self._base.duration
         end_us = min(fault.until or start_us + length_us, self._base.duration)
-        gaps = [it for it in self._gaps if start_us < it[1] and it[0] < end_us]
-        gaps = [it for it in gaps if it[0] not in bridged_us]
+        gaps = [
+            (from_us, to_us)
+            for from_us, to_us in self._gaps
+            if start_us < to_us and from_us < end_us and from_us not in bridged_us
+        ]
         if isinstance(fault, ByzantineFault) and fault.traits.HAS_TWIN:
             gaps = [(from_us, to_us) for from_us, to_us in gaps if to_us - from_us > TWIN_REST_US]
         if fault.when or not gaps or self._is_cheap_while_idle(fault):
             yield fault
             return
+        # Each part lasts from the end of one gap to the start of the next.
         for (_, from_us), (to_us, _) in pairwise(((0, start_us), *gaps, (end_us, 0))):
             if from_us < to_us and fault.every:
                 yield replace(fault, at=from_us, until=to_us)
@@ -89,8 +101,12 @@ class Business:
                 yield replace(fault, at=from_us, for_=to_us - from_us, until=None)
 
     def _is_cheap_while_idle(self, fault: Fault) -> bool:
-        """Skipping needs a steady fault, and a period in which it neither recurs nor draws a loss.
-        Over connections, a paused node must also read every skipped message when it continues."""
+        """Whether idle time can be skipped while a fault is active.
+
+        The fault's effect must be constant, without repetitions or random losses. A pause also
+        prevents skipping on ordered links, where the node must read every message when it
+        continues.
+        """
         is_lossy = isinstance(fault, Link) and bool(fault.loss)
         piles_up = isinstance(fault, Pause) and declared(self._base).links == "ordered"
         return fault.is_steady() and not (fault.every or is_lossy or piles_up)

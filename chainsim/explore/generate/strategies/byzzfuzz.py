@@ -1,9 +1,12 @@
-"""``byzzfuzz``: a few faults, each limited to one round of the protocol.
+"""The search strategy ``byzzfuzz``: a few faults, each limited to one round of the protocol.
 
 After Winter et al., "Randomized Testing of Byzantine Fault Tolerant Algorithms" (OOPSLA 2023). A
-run has a few network faults (a partition in one round) and a few process faults (one validator's
-messages of one round, slightly changed for some receivers). A round consists of the messages of one
-phase in one view. If messages are opaque, stages and ``alter-messages`` take the place of both.
+*round* consists of the messages of one phase in one view. A run has a few network faults (a
+partition in one round) and a few process faults (one validator's messages of one round, slightly
+changed for some receivers by the behaviour ``mutate-round``).
+
+If the simulator can't read a protocol's messages (it is *opaque*), the strategy ``stages`` with the
+behaviour ``alter-messages`` takes the place of both.
 """
 
 from __future__ import annotations
@@ -37,8 +40,9 @@ MOVES: Final = (
     "view_changes",
     "view",
 )
-"""Fields of view-change messages that ``mutate-round`` may alter, where present."""
+"""Fields of view-change messages that ``mutate-round`` may alter, weighted by repetition."""
 WITHOUT_VIEW: Final = (Checkpoint.TYPE,)
+"""The message types that name no view."""
 VIEWS: Final = 4
 """Faults are limited to this many views, from the first one on."""
 NETWORK: Final = 3
@@ -115,6 +119,7 @@ def _network(draw: Draw, view: int, length_us: int) -> list[Fault]:
     kind = draw.stream.pick(phases(draw.cast.protocol))
     first, second = draw.split()
     links = [(first, second), (second, first)]
+    # Sometimes the partition blocks only one direction.
     if draw.stream.chance(300_000):
         links = links[:1]
     return round_losses(kind, view, links, length_us)

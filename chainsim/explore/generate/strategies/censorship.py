@@ -1,7 +1,9 @@
-"""Aims a censoring leader at the planned steps of a scenario, for ``explore --worst``.
+"""Aims a censoring leader at a scenario's planned transactions (*steps*), for ``explore --worst``.
 
-A censor is replaced a few time-outs after it first drops a request. So it costs money only if it
-begins at a step that is close to a deadline, such as the last bids of an auction.
+That command searches for the attack that does most harm. A censor is replaced a few time-outs after
+it first drops a request. So it costs money only if it begins at a step that is close to a deadline,
+such as the last bids of an auction, or if it delays an authority's order, such as a freeze, until
+the money has moved.
 """
 
 from __future__ import annotations
@@ -21,13 +23,14 @@ ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 MAX_BIDDERS: Final = 4
 """The number of a sale's last senders that are also censored alone."""
 MAX_OPENINGS: Final = 24
-"""The number of aims that a search tries before it draws any."""
+"""The maximum number of fixed attempts (``openings``) that a search makes before random ones."""
 MAX_AUTHORITY_ORDERS: Final = 4
-"""The number of authorities' orders that a search censors first, whatever its figure."""
+"""The maximum number of authorities' orders that a search censors first, whatever it measures."""
 
 
 def plans_authority_orders(base: Scenario) -> bool:
-    """Whether a scenario has a step that money could escape, such as a freeze."""
+    """Whether a scenario plans an order, such as a freeze, that money could escape if it is
+    delayed."""
     return any(step.type in tx.RESTRAINTS for step in plan_of(base))
 
 
@@ -35,7 +38,7 @@ class Censorship:
     """Builds faults that censor one party, or one type of transaction, from a planned step on."""
 
     def __init__(self, base: Scenario) -> None:
-        self._steps: Final = [it for it in plan_of(base) if it.at_us < base.duration]
+        self._steps: Final = [step for step in plan_of(base) if step.at_us < base.duration]
 
     def openings(self, leader: str) -> list[ByzantineFault]:
         """Censorship from the first and the last step of each type, and of the last bidders alone.
@@ -44,12 +47,12 @@ class Censorship:
         for step in self._steps:
             by_type.setdefault(step.type, []).append(step)
         faults: list[ByzantineFault] = []
-        for type_ in sorted(by_type, key=lambda it: it not in ORDERS):
+        for type_ in sorted(by_type, key=lambda name: name not in ORDERS):
             steps = by_type[type_]
-            latest = {it.party: it for it in steps if type_ in ORDERS}.values()
-            last_few = sorted(latest, key=lambda it: -it.at_us)[:MAX_BIDDERS]
-            faults += (_censor(leader, it, whole_type=True) for it in (steps[0], steps[-1]))
-            faults += (_censor(leader, it, whole_type=False) for it in last_few)
+            latest = {step.party: step for step in steps if type_ in ORDERS}.values()
+            last_few = sorted(latest, key=lambda step: -step.at_us)[:MAX_BIDDERS]
+            faults += (_censor(leader, step, whole_type=True) for step in (steps[0], steps[-1]))
+            faults += (_censor(leader, step, whole_type=False) for step in last_few)
         return list(dict.fromkeys(faults))[:MAX_OPENINGS]
 
     def of_authorities(self, leader: str) -> list[ByzantineFault]:
@@ -62,12 +65,13 @@ class Censorship:
         """Censorship from a random step. Each type is equally likely, however rare it is."""
         if not self._steps:
             return ByzantineFault(node=node, behaviour=CENSOR)
-        type_ = stream.pick(sorted({it.type for it in self._steps}))
-        step = stream.pick([it for it in self._steps if it.type == type_])
+        type_ = stream.pick(sorted({planned.type for planned in self._steps}))
+        step = stream.pick([planned for planned in self._steps if planned.type == type_])
         return _censor(node, step, whole_type=bool(stream.below(2)))
 
 
 def _censor(node: str, step: Submission, *, whole_type: bool) -> ByzantineFault:
+    """From the time of ``step`` on, censor all transactions of its type, or all of its sender."""
     clients, types = ((), (step.type,)) if whole_type else ((step.party,), ())
     return ByzantineFault(
         node=node, behaviour=CENSOR, clients=clients, transactions=types, at=step.at_us

@@ -1,9 +1,11 @@
-"""The ``coverage`` strategy: keeps and mutates scenarios that reached new protocol states.
+"""The search strategy ``coverage``: like a fuzzer, it mutates scenarios that reached new protocol
+states.
 
-Seeds are processed in generations of a fixed size. The first generation is drawn as by ``swarm``.
-The results of each generation are merged in order of seeds before the next one begins. So a sweep
-has the same result with any number of jobs, and after an interruption. But seed i gives another run
-if the sweep begins elsewhere, so each failure stores its scenario. See ``sweep.states``.
+Seeds are processed in generations of a fixed size. The first generation is drawn from scratch. The
+results of each generation are merged in order of seeds before the next one begins. So a search has
+the same result with any number of workers, and after an interruption. But a seed gives another run
+if the search begins at another seed, so each failure stores its scenario. ``sweep.states`` defines
+the protocol states.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
 GENERATION: Final = 128
-"""Seeds per generation; a multiple of the chunk size."""
+"""Seeds per generation; a multiple of the number of seeds that a worker gets at a time."""
 KEPT: Final = 256
 """Maximum corpus size; scenarios with the fewest new states are evicted first."""
 FRESH: Final = 250_000
@@ -49,7 +51,7 @@ class Corpus:
         self._model: Final = model
         self._proposed: Final[dict[int, Scenario]] = {}
         self._next = first
-        """The first seed that isn't merged."""
+        """The first seed whose result has not been merged."""
         self._known: set[int] = set()
         self._entries: list[CorpusEntry] = []
         self._ready: tuple[CorpusEntry, ...] = ()
@@ -72,8 +74,10 @@ class Corpus:
         if not self._ready or stream.chance(FRESH):
             scenario = coverage(base, self._model, seed)
         else:
+            # The one that found more states is mutated, and may get faults from the other.
             two = [stream.pick(self._ready) for _ in range(2)]
-            parent, donor = (it.scenario for it in sorted(two, key=lambda it: -it.fresh))
+            two.sort(key=lambda entry: -entry.fresh)
+            parent, donor = (entry.scenario for entry in two)
             stream = Stream(seed, "explore/coverage/change")
             model = admitted(self._model, swept(base, self._model))
             scenario = mutated(base, parent, donor, model, stream)

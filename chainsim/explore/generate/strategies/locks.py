@@ -1,9 +1,11 @@
-"""The strategy ``locks``: in several views in a row, only a few validators complete one phase.
+"""The search strategy ``locks``: in several views in a row, only a few validators complete one
+phase.
 
-Locks and view changes matter only if validators leave a view with different knowledge. ``Splitter``
-knows no protocol: it takes the kinds of message before the first decision as the *phases*. Then it
-*cuts* views: one phase reaches only a few *favourites*, who may thus lock or decide alone. Usually
-they are then not heard, so that the next view can lock another value at other favourites.
+A validator *locks* a value when it promises to support it in later views, as PBFT's replicas do
+once prepared. Locks matter only if validators leave a view with different knowledge. ``Splitter``
+works with any protocol: it takes the kinds of message before the first decision as the *phases*.
+Then it *cuts* views: one phase reaches only a few *favourites*, who may thus lock or decide alone.
+Usually they are then not heard, so that the next view can lock another value at other favourites.
 
 In the end, other validators may stop for good, so that every quorum needs the conflicting locks.
 """
@@ -30,18 +32,23 @@ from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 
 SERIES: Final = (1, 2, 2, 2, 2, 3, 4)
-"""The numbers of views that are cut before the validators may decide again."""
+"""The possible numbers of views in a *series*, which are cut before the validators may decide
+again."""
 LENGTHS: Final = (3, 4, 6)
-"""The time-outs for which a cut lasts."""
+"""The possible lengths of a cut, in time-outs."""
 ATTACKED_RUNS: Final = (14, 18, 22)
-"""The time-outs in which cuts begin if there is an attacker, who needs a turn as the new leader."""
+"""The possible lengths, in time-outs, of the period in which cuts begin if a validator is
+Byzantine. They are longer than usual, because that validator needs a turn as the leader."""
 ATTACKED_SERIES: Final = (1, 1, 1, 2, 2)
-"""Such a run has short series, so that time-outs stay short and many leaders get a turn."""
+"""Replaces ``SERIES`` with a Byzantine validator, so that time-outs stay short and many leaders get
+a turn."""
 
 
 def locks_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``locks`` can generate for this scenario."""
-    return tuple(it for it in aimed_kinds(base, model) if it in ("mangle", "crash", BYZANTINE))
+    return tuple(
+        kind for kind in aimed_kinds(base, model) if kind in ("mangle", "crash", BYZANTINE)
+    )
 
 
 def run_to_split(base: Scenario, model: FaultModel, seed: int) -> Scenario:
@@ -55,24 +62,27 @@ def run_to_split(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 class Splitter(Aimer):
-    """Cuts views while a run executes. It shares only the brief crashes with ``Aimer``."""
+    """Cuts views while a run executes. Of its base class's faults it uses only the brief
+    crashes."""
 
     def __init__(self, scenario: Scenario, model: FaultModel) -> None:
         super().__init__(scenario, model)
         size = len(self._cast.ids)
         self._spare: Final = size - quorum_size(size, self._cast.protocol.fault_bound)
+        """The number of validators that a quorum can do without."""
         self._phases: Final[list[str]] = []
         self._phase, self._cuts_left = "", 0
         self._favoured: list[str] = []
         """The favourites of the present series of cuts."""
         self._unheard: tuple[str, ...] = ()
+        """The validators whose messages are withheld until the latest cut ends."""
         self._until_us = 0
         """The end of the latest cut."""
         self._taken_until_us: Final[dict[tuple[object, ...], int]] = {}
         # The odds of this run, in percent.
         pick = self._stream.pick
-        self._skip: Final = pick((0, 0, 0, 40))
-        self._late: Final = pick((0, 0, 50))
+        self._skip: Final = pick((0, 0, 0, 40))  # a view is spared its cut
+        self._late: Final = pick((0, 0, 50))  # withheld messages are delayed rather than lost
         self._is_narrow: Final = self._chance(25)
         """Whether the others lack only the favourites' votes, because just a quorum gets the
         proposal. Some protocols leave a view only after a quorum of votes for anything."""
@@ -80,7 +90,8 @@ class Splitter(Aimer):
         self._stop: Final = 80 * ("crash" in self._kinds and not self._cast.hostile)
 
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
-        """Begin a new series of cuts if the last one is over, and the decision is no secret."""
+        """Begin a new series of cuts if the last one is over, unless an unheard validator
+        decided."""
         if sequence > self._decided and node not in self._unheard and self._phases:
             self._decided = sequence
             if not self._cuts_left:
@@ -101,19 +112,20 @@ class Splitter(Aimer):
         self._seen.update((message, (node, *message)))
         if not self._decided and now_us > 1 and type_ not in self._phases:
             self._phases.append(type_)
-        if not self._decided or self._left <= 0 or view > MAX_VIEW:
+        if not self._decided or self._faults_left <= 0 or view > MAX_VIEW:
             return []
         faults: list[Fault] = []
         if is_first and is_new and self._cuts_left:
             faults += self._at_new_message(sending)
         if is_first and self._unheard and now_us < self._until_us:
             faults += self._silenced(sending)
-        if self._restarts and self._favoured and not is_repeated and self._left > 0:
+        if self._restarts and self._favoured and not is_repeated and self._faults_left > 0:
             faults += self._blinks(sending, 1)
-        self._left -= len(faults)
+        self._faults_left -= len(faults)
         return faults
 
     def _at_new_message(self, sending: Sending) -> list[Fault]:
+        """React to a phase's first message: cut its view, or narrow the audience of a proposal."""
         hostile = self._cast.hostile
         if sending.node in hostile and sending.type == self._phases[0]:
             return []  # a false proposal tests nothing unless it arrives
@@ -124,7 +136,7 @@ class Splitter(Aimer):
             return self._cut(sending, until_us) if is_due and not self._chance(self._skip) else []
         if self._is_narrow and sending.type == self._phases[0]:
             self._unheard = ()
-            others = [it for it in self._by_favour() if it != sending.node]
+            others = [id_ for id_ in self._by_favour() if id_ != sending.node]
             return self._withheld(sending, until_us, (), tuple(others[::-1][: self._spare]))
         return []
 
@@ -140,7 +152,7 @@ class Splitter(Aimer):
         self._favoured += favourites
         self._cuts_left -= 1
         self._until_us = until_us
-        # Without a bystander, the next quorum must include the favourites.
+        # Either the favourites go unheard, or others do, so that the next quorum needs them.
         is_hidden = self._chance(90 if self._cuts_left else 50)
         self._unheard = tuple((favourites if is_hidden else self._by_favour())[: self._spare])
         if self._is_narrow and self._chance(70):
@@ -157,8 +169,9 @@ class Splitter(Aimer):
         return sorted(ids, key=lambda id_: (id_ in self._favoured, id_ in self._cast.hostile))
 
     def _silenced(self, sending: Sending) -> list[Fault]:
-        """Withhold the unheard validators' messages of this kind and view, if it is no phase or
-        they are ahead of the others."""
+        """Withhold the unheard validators' messages of this type and view. A message of the normal
+        phases is withheld only if its sender is an unheard favourite, which is ahead of the
+        others."""
         unheard = self._unheard
         is_ahead = sending.node in unheard and sending.node in self._favoured
         if sending.type in self._phases and not is_ahead:
@@ -171,7 +184,7 @@ class Splitter(Aimer):
     def _stopped(self, at_us: int) -> list[Fault]:
         """Stop all validators for good that a quorum can spare, and add no faults after that."""
         nodes = tuple(self._by_favour()[: self._spare])
-        self._left, self._unheard = 0, ()
+        self._faults_left, self._unheard = 0, ()
         return [Crash(nodes=nodes, at=at_us)] if nodes else []
 
     def _take(self, key: tuple[object, ...], now_us: int, until_us: int) -> bool:

@@ -1,9 +1,10 @@
-"""``pct``: ranks the validators by priority, with a few change points.
+"""The search strategy ``pct`` (probabilistic concurrency testing), which ranks the validators.
 
 After Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs"
-(ASPLOS 2010), and Musuvathi et al. If a bug needs d events in a certain order, d-1 random change
-points find it with a probability that falls only slowly with the length of a run. Time-outs
-continue here, so delays replace the strict order (the fault ``priorities``).
+(ASPLOS 2010), and Musuvathi et al. The ranking changes at a few random messages, the *change
+points*. If a bug needs d events in a certain order, d-1 change points find it with a probability
+that falls only slowly with the length of a run. Timers keep running here, so instead of enforcing a
+strict order, the fault ``priorities`` delays messages by their validator's rank.
 """
 
 from __future__ import annotations
@@ -65,6 +66,7 @@ def other_kinds(model: FaultModel) -> tuple[str, ...]:
 
 
 def _order(draw: Draw) -> Fault:
+    """Draw the ``priorities`` fault: a ranking, the delay per rank, and the change points."""
     stream = draw.stream
     order = list(draw.cast.ids)
     stream.shuffle(order)

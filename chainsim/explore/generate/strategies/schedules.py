@@ -1,6 +1,9 @@
-"""Generates schedules: sequences of ``stage`` faults, each isolating different validators.
+"""Generates the scenarios of the search strategy ``stages``, each with a sequence of ``stage``
+faults.
 
-The module ``stages`` generates the single stages, and ``plain`` the cluster.
+A *stage* isolates some validators until its *cue*, such as an election or a decision, or until its
+time is up. Then the next stage begins, and isolates others. The module ``stages`` draws the single
+stages, and ``plain`` the cluster.
 """
 
 from __future__ import annotations
@@ -42,7 +45,7 @@ def schedule(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 def schedule_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``stages`` can generate."""
-    return (STAGE, *(it for it in drawn_kinds(model) if it in ("crash", BYZANTINE)))
+    return (STAGE, *(kind for kind in drawn_kinds(model) if kind in ("crash", BYZANTINE)))
 
 
 def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) -> Scenario:
@@ -51,10 +54,11 @@ def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) 
     faults = list(scenario.faults[: places[kept - 1] + 1] if kept else _lasting_of(scenario))
     [requests] = scenario.workload
     assert isinstance(requests, Requests)
-    gap_us = HOUR_US // requests.rate
+    gap_us = HOUR_US // requests.rate  # the time between two requests
     drawer = StageDrawer(scenario, admitted(model, declared(scenario)), stream, gap_us)
     for _ in range(stream.between(*drawer.odds.lengths)):
         faults += drawer.after(faults[-1] if faults and isinstance(faults[-1], Stage) else None)
+    # Requests go on until the stages have probably ended, and the run until they surely have.
     stages = [fault for fault in faults if isinstance(fault, Stage)]
     timeout_us = drawer.cast.timeout_us
     wait_us = drawer.odds.wait * timeout_us
@@ -77,4 +81,5 @@ def _usual_us(stage: Stage, wait_us: int, gap_us: int) -> int:
 
 
 def _lasting_of(scenario: Scenario) -> list[Fault]:
+    """The scenario's faults that no event triggers."""
     return [fault for fault in scenario.faults if fault.when is None]

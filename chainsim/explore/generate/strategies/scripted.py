@@ -1,13 +1,14 @@
-"""Short runs that some seeds of the default strategy add.
+"""Short scripted runs, which some seeds of the default search strategy make besides their random
+run.
 
-Each scripts a situation that needs too many coincidences to arise from timed faults:
+Each scripts a situation that needs too many coincidences to arise from faults at random times:
 
 - a view change in which a certificate for a null batch competes with an older one;
 - a leader that leaves out a client's oldest request, and serves its later ones;
-- an attack that only a leader can make, if the seed's timed run drew it in vain.
+- an attack that only a leader can make, if the seed's random run drew it but it never took place.
 
 The first two need PBFT's messages, and the third those of PBFT or QBFT. All use the smallest
-validator set and only a few plain requests, so that they add little to the cost of a sweep.
+validator set and only a few requests without assets, so that they add little to a search's cost.
 """
 
 from __future__ import annotations
@@ -45,10 +46,10 @@ PERIOD: Final = 24
 BURST: Final = 3
 """The number of requests that are sent almost at once."""
 LATER_REQUESTS: Final = 13
-"""The requests that follow a withheld one, two in each time-out. They outlast the time that the
-check of overtaken requests allows."""
+"""The number of requests that follow a withheld one, two in each time-out. They outlast the time
+for which the liveness check lets later requests overtake an earlier one."""
 LOSSES: Final = 12
-"""The time-outs for which messages are lost, which is longer than any of the scripts needs."""
+"""The number of time-outs for which messages are lost, which is more than any script needs."""
 
 Script = Callable[[Draw, Scenario], Scenario]
 """Adds requests and faults to a plain cluster."""
@@ -86,6 +87,7 @@ def _scripts(
             yield _competing_null_batch
         if seed % PERIOD == PERIOD // 2:
             yield _overtaken_request
+    # The seeds take the Byzantine behaviours in turn; this finds the seed's own.
     turn = turn_of(base, model, seed)
     if turn and turn.attack and turn.attack not in acted and traits_of(turn.attack).AS_PRIMARY:
         yield partial(_attack_by_leader, turn.attack)
@@ -96,7 +98,7 @@ def _competing_null_batch(draw: Draw, cluster: Scenario) -> Scenario:
     cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=1))
     length_us = LOSSES * draw.cast.timeout_us
     faults = rival_blocks(draw, length_us, gap=draw.stream.between(1, BURST - 1))
-    # These would settle the slot before the two certificates meet.
+    # Checkpoints and fetched blocks would settle the slot before the two certificates meet.
     settling = (Checkpoint.TYPE, CertifiedBatch.TYPE)
     faults.append(Mangle(type=settling, drop=True, at=1, for_=length_us))
     return with_faults(_with_requests(draw, cluster, BURST, interval_us=1), faults)

@@ -1,10 +1,14 @@
-"""Draws the stages of a schedule, and the restarts between them.
+"""Draws the stages of a run for the search strategy ``stages``, and the restarts between them.
+
+A *stage* is a fault that isolates some validators until its *cue*, an election or a decision. It
+may then go on for a few ``steps`` or a time (``linger``), which leaves its ``spared`` validators
+ahead.
 
 Deep bugs, such as figure 8 of the Raft paper, need several leaders in a row. Each works with a bare
-quorum, and is cut off when its work has reached some validators but not others. Timed faults hardly
-ever hit those moments. The *typical course* here does: in each stage one validator, the favourite,
-gets further than the others, and the next stage has to do without it. Each schedule has odds of its
-own (swarm testing), so some follow that course strictly and others seldom.
+quorum, and is cut off when its work has reached some validators but not others. Faults at random
+times hardly ever hit those moments. The *typical course* here does: in each stage one validator,
+the favourite, gets further than the others, and the next stage has to do without it. Each run has
+odds of its own (swarm testing), so some follow that course strictly and others seldom.
 """
 
 from __future__ import annotations
@@ -21,6 +25,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 PRIMARY: Final = "primary"
+"""Stands for whichever validator leads when a stage begins."""
 DECISIONS: Final = (1, 1, 1, 1, 1, 1, 2, 10)
 """The numbers of decisions that a stage may wait for."""
 
@@ -29,13 +34,14 @@ class Odds(NamedTuple):
     """The probabilities (in percent) and ranges with which stage faults are generated."""
 
     rates: tuple[int, ...]
-    """Requests in two time-outs. Many make long logs, but a slow run."""
+    """The possible numbers of requests in two time-outs. Many make long logs, but a slow run."""
     lengths: tuple[int, int]
     """The smallest and the largest number of stages that are drawn at a time."""
     wait: int
     """The time-outs that usually pass until a cue; a stage gives up after ``max_wait``."""
     max_wait: int
     steps: tuple[int, ...]
+    """The possible values of a stage's ``steps``, weighted by repetition."""
     elects: int
     """The probability that a typical stage without the leader waits for an election."""
     decides: int
@@ -44,9 +50,25 @@ class Odds(NamedTuple):
 
 ODDS: Final = {
     # One write of a follower acknowledges an entry.
-    "crash": Odds((1, 2, 2, 2, 4, 12), (6, 12), 1, 6, (0, 0, 1, 1, 2, 3), 100, 50),
+    "crash": Odds(
+        rates=(1, 2, 2, 2, 4, 12),
+        lengths=(6, 12),
+        wait=1,
+        max_wait=6,
+        steps=(0, 0, 1, 1, 2, 3),
+        elects=100,
+        decides=50,
+    ),
     # A decision takes two votes of each validator, and all of a bare quorum must have caught up.
-    "byzantine": Odds((1, 2), (3, 7), 2, 10, (0, 1, 1, 2, 2, 2, 2, 2, 3), 35, 85),
+    "byzantine": Odds(
+        rates=(1, 2),
+        lengths=(3, 7),
+        wait=2,
+        max_wait=10,
+        steps=(0, 1, 1, 2, 2, 2, 2, 2, 3),
+        elects=35,
+        decides=85,
+    ),
 }
 
 
@@ -95,6 +117,7 @@ class StageDrawer:
             fields["direction"] = stream.pick(("in", "out"))
         lacks_leader = needs_leader or PRIMARY in isolated
         linger_us, steps = stream.pick((1, 1, 1, 4)) * timeout_us // 2, stream.pick(self.odds.steps)
+        # The stage ends after an election, after some decisions, or after a fixed time.
         if lacks_leader and self._chance(self._typical * self.odds.elects // 100):
             fields["cue"] = "election"
             fields["requests"] = not (self._restart and self._chance(30))
@@ -131,12 +154,12 @@ class StageDrawer:
     def _restarts(self, stage: Stage) -> list[Fault]:
         """Generate crashes for a stage that end before the next election."""
         stream, ids = self._stream, self.cast.ids
-        blink: dict[str, Any] = {"when": AFTER_STAGE, "for_": 1_000}
+        brief: dict[str, Any] = {"when": AFTER_STAGE, "for_": 1_000}
         faults: list[Fault] = []
         if self._byzantine and self._chance(self._forget):
-            faults.append(Crash(nodes=self._byzantine, mode="amnesia", rejoins=True, **blink))
+            faults.append(Crash(nodes=self._byzantine, mode="amnesia", rejoins=True, **brief))
         if not stage.requests:  # empty the pools too, so that a leader has nothing to propose
-            faults.append(Crash(nodes=ids, **blink))
+            faults.append(Crash(nodes=ids, **brief))
         elif self._chance(self._restart):
-            faults.append(Crash(nodes=stream.pick((ids, (PRIMARY,), (stream.pick(ids),))), **blink))
+            faults.append(Crash(nodes=stream.pick((ids, (PRIMARY,), (stream.pick(ids),))), **brief))
         return faults

@@ -1,11 +1,12 @@
-"""The strategy ``stale``: messages arrive after their receiver has moved on, or again and again.
+"""The search strategy ``stale``: messages arrive after their receiver has moved on, or again and
+again.
 
 A message of an earlier view is most dangerous just after its receiver has voted in a later one.
-That moment lasts for one round trip, so a drawn delay hardly ever hits it. ``Holder`` knows no
-protocol: it takes the kinds of message before the first decision as the *phases*, and holds one
-phase until its receiver has sent another in a later view.
+That moment lasts for one round trip, so a random delay hardly ever hits it. ``Holder`` works with
+any protocol: it takes the kinds of message before the first decision as the *phases*, and holds one
+phase back (with a ``mangle`` fault) until its receiver has sent another in a later view.
 
-In some runs a Byzantine leader repeats one message instead of taking its next step.
+In some runs a Byzantine leader *stalls*: it repeats one message instead of taking its next step.
 """
 
 from __future__ import annotations
@@ -27,9 +28,9 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
 RUN_LENGTHS: Final = (10, 14, 18)
-"""The time-outs in which faults begin."""
+"""The possible lengths, in time-outs, of the period in which faults begin."""
 HOLD_LENGTHS: Final = (4, 5, 8)
-"""The time-outs after which a hold ends at the latest; enough for two view changes."""
+"""The possible maximum lengths of a hold, in time-outs; enough for two view changes."""
 STALLED: Final = 400_000
 """The probability (ppm) that a run has a leader that stalls its views."""
 
@@ -62,9 +63,11 @@ class Holder(Aimer):
         super().__init__(scenario, model)
         self._phases: Final[list[str]] = []
         self._periodic: Final[list[str]] = []
-        """The other types of the warm-up. They may carry the content of a held message."""
+        """The types of message, besides the phases, that are sent during the warm-up, such as
+        heartbeats. They may carry the content of a held message."""
         self._warm_up_us: Final = self._cast.timeout_us * 9 // 8
-        """Periodic messages have shown by this time, but those of a view change mostly haven't."""
+        """The end of the warm-up. By then periodic messages have been sent, but those of a view
+        change mostly haven't."""
         self._until_us = self._warm_up_us
         """No further whole phase is held before this time."""
 
@@ -80,7 +83,7 @@ class Holder(Aimer):
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
         """Hold one message of the next decision, or a whole phase, which forces a view change."""
         is_new, self._decided = sequence > self._decided, max(sequence, self._decided)
-        if not (is_new and self._phases and self._left > 0 and "mangle" in self._kinds):
+        if not (is_new and self._phases and self._faults_left > 0 and "mangle" in self._kinds):
             return []
         stream, ids = self._stream, self._cast.ids
         is_typical = self._chance(75)
@@ -90,9 +93,10 @@ class Holder(Aimer):
             self._until_us = hold.until or 0
             faults = [replace(hold, to=ids if is_typical else self._some(ids, len(ids)))]
             if self._periodic and (is_typical or self._chance(50)):
+                # Drop the periodic messages too, or they would deliver what is held.
                 lost = tuple(self._periodic)
                 faults.append(Mangle(at=hold.at, until=hold.until, type=lost, drop=True))
-        self._left -= len(faults)
+        self._faults_left -= len(faults)
         return faults
 
     def _drawn_hold(self, now_us: int, *, is_typical: bool) -> Mangle:

@@ -1,4 +1,10 @@
-"""Draws timed faults of any kind, for the strategies ``random``, ``swarm`` and ``coverage``."""
+"""The search strategies ``random``, ``swarm`` and ``coverage``, which draw faults of any kind.
+
+Each adds faults to a *base* scenario, at random times or protocol events. The *fault model* says
+what may be drawn, and the *fault budget* keeps the faults within what a correct protocol must
+survive. Most generators have a random stream of their own, so that changing one doesn't alter what
+the others draw for a seed.
+"""
 
 from __future__ import annotations
 
@@ -87,8 +93,9 @@ def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
 
-    One kind can mask another: a crash may hide the effect of a bad link. The attacks come in turn,
-    and some of the seeds between them draw a run of ``bare_quorum`` instead.
+    One kind can mask another: a crash may hide the effect of a bad link. Evenly spaced seeds take
+    the Byzantine behaviours in turn, and some of the seeds between them draw a run of
+    ``bare_quorum`` instead.
     """
     stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
     turn = turn_of(base, model, seed)
@@ -137,7 +144,8 @@ def _drawn(
     full: FaultModel,
     turn: Turn | None = None,
 ) -> Scenario:
-    """Return ``base`` with random faults from ``model``; multi-fault patterns use ``full``."""
+    """Return ``base`` with random faults. Single faults come from ``model``, which may be narrowed,
+    and most patterns of several faults from the unnarrowed model ``full``."""
     scenario = draw_environment(base, model, seed, stream)
     cast = cast_of(scenario)
     rare, later = Stream(seed, "explore/rare"), Stream(seed, "explore/later")
@@ -147,6 +155,8 @@ def _drawn(
     faults = _attackers(draw, turn)
     faults += _faults(draw)
     crashes: list[Fault] = []
+    # If ``earliest_us`` is set, the run must stay as the base has it until its own faults have
+    # begun.
     if not budget.earliest_us:  # a smaller window would change the run before then
         recovery = with_own_stream(draw, seed, "recovery", full)
         scenario, crashes = draw_recovery(recovery, scenario)
@@ -161,6 +171,7 @@ def _drawn(
     faults = with_minimal_deviations(faults, scenario, full)
 
     def complete(faulty: Scenario) -> Scenario:
+        """Add the parties, observers and traffic that the faults need."""
         faulty = with_licences(with_joiner(faulty))
         # Under steady load and the smallest limits, sources can drop a state before the request
         # for it arrives.
@@ -174,6 +185,7 @@ def _drawn(
     faulty = with_drawn_rules(with_faults(scenario, faults, complete), full)
     if budget.earliest_us:  # further nodes would change the run before then
         return faulty
+    # Each further addition is kept only if the budget still allows the result.
     wider = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)
     if wider == faulty or budget.allows(wider):
         faulty = wider
@@ -186,18 +198,21 @@ def _drawn(
 
 
 def _attackers(draw: Draw, turn: Turn | None) -> list[Fault]:
+    """Draw the Byzantine validators: at random, or with the behaviour whose turn the seed is."""
     if turn is None:
         return draw_hostile(draw) if BYZANTINE in drawn_kinds(draw.model) else []
     return draw_attack(draw, turn.attack) if turn.attack else []
 
 
 def _faults(draw: Draw) -> list[Fault]:
+    """Draw the faults that are not Byzantine."""
     model, stream = draw.model, draw.stream
     kinds = [kind for kind in drawn_kinds(model) if kind != BYZANTINE]
     faults: list[Fault] = []
     count = stream.between(model.min_faults, model.max_faults)
     if not kinds or len(draw.cast.ids) < 2:
         return faults
+    # Losses that are aligned with the protocol's rounds replace most of the single faults.
     if "mangle" in kinds and stream.chance(model.aligned):
         faults += draw_rounds(draw)
         count = stream.between(0, max(0, model.min_faults - 1))

@@ -1,9 +1,14 @@
-"""``twins``: some validators run twice under one key, and each view has a partition.
+"""The search strategy ``twins``: some validators run twice under one key, and each view has a
+partition.
 
 After Bano et al., "Twins: BFT Systems Made Robust" (2020). A schedule assigns every process to one
 of two partitions, round by round; each copy of a twin is a process of its own. Here a round is a
 view of PBFT, with the primary as its leader. A message belongs to the view that it names, even if
-it arrives late. If messages are opaque or links ordered, partitions last for a time instead.
+it arrives late.
+
+If faults can't select messages by view, because they are unreadable or their links ordered, the
+partitions last for a time instead. ``doubled`` are the validators with a twin, and ``single`` the
+rest.
 """
 
 from __future__ import annotations
@@ -35,7 +40,8 @@ LENGTHS: Final = (4, 20)
 TURNS: Final = 500_000
 """The chance (ppm) that each primary leads for only a part of the time in which faults begin."""
 HIDDEN_DECISION: Final = 700_000
-"""The chance (ppm) that a schedule in time hides a decision; otherwise it has one partition."""
+"""The chance (ppm) that partitions by time hide a decision; otherwise there is just one
+partition."""
 CRASH: Final = 700_000
 """The chance (ppm) that the voters of a hidden decision crash; otherwise they are cut off."""
 
@@ -160,8 +166,9 @@ def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
     for sides in rounds:
         for copy in (0, 1):
             side = sides[id_, copy]
-            met = {other for (other, _), its in sides.items() if its == side}
+            met = {other for (other, _), other_side in sides.items() if other_side == side}
             groups.append(tuple(other for other in others if other in met))
+    # There are two groups for each view, one for each copy. In later views, both reach all peers.
     return FAULTS[BYZANTINE](node=id_, behaviour="twins", groups=(*groups, others, others))  # type: ignore[call-arg]
 
 

@@ -1,12 +1,16 @@
-"""The moves of the Byzantine validators in a directed run.
+"""Controls the Byzantine validators in a *directed run*, which steers a protocol towards a fork.
 
-Each Byzantine validator runs the honest code, and the attacker adds three moves:
+The run tries to replace the *incumbent* (the value that is decided, or leading) by a *rival*. The
+*group* is the validators that can currently exchange messages, and a *trial* is an experiment on a
+copy of a node. Each Byzantine validator runs the honest code, and the attacker adds three moves:
 
 - It *forges* messages, and sends one only if a trial on its receiver shows a gain. The sender's own
   code gets the forgery too, and so continues from it.
 - It *echoes* honest votes in its own name, so that the group of each partition has its vote.
 - It switches to a *twin*: a second process with the same identity, which boots with an empty disk
   and gets the earlier messages again, except those for the incumbent.
+
+Each ``_PERCENT`` constant is the probability of the event that its docstring describes.
 """
 
 from __future__ import annotations
@@ -208,6 +212,7 @@ class Attacker:
                 gaining.append((gain, template, data))
                 if gain >= Gain.RIVAL:
                     break
+        # The search stopped at a good forgery, so the last candidate is the best.
         for gain, template, data in reversed(gaining):
             if forged := driver.lies.tell_content(sender, template, data.decode()):
                 driver.take_sent()

@@ -1,4 +1,4 @@
-"""Draws the choices of one directed run."""
+"""Random choices for a *directed run*, which steers a consensus protocol towards a fork."""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Edits a message's JSON part by part. The edited documents share all parts that stay the same."""
+"""Edits a message's JSON part by part, so that ``forgeries`` can forge messages of any protocol.
+
+A *path* is the keys that lead to a part, and ``Layout`` tells which parts are signed and by whom.
+An object's class is under the key ``MARK``, and a list or set is wrapped, as in {"@list": [...]}.
+Edits copy only what they change; the documents share all other parts.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,8 @@ class Place(NamedTuple):
 
 
 def field_id_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
-    """Identify the field ``key`` of ``holder``: by its class, or else by the field around it."""
+    """Identify the field ``key`` of ``holder``: by the holder's class, or else by ``outer``, the
+    identity of the field that contains the holder."""
     if type(holder) is dict:
         return holder.get(MARK, outer), key
     # A message that is a tuple has fields, but the items of a nested list are all alike.
@@ -39,13 +45,15 @@ def field_id_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
 
 
 def places_in(document: Any, mutable: Mapping[str, Path], layout: Layout, own: str) -> list[Place]:
-    """The mutable fields, and their parts as far as no validator but ``own`` has signed them."""
+    """List the parts of a message that the validator ``own`` can change: the ``mutable`` fields,
+    and everything inside them that no other validator has signed."""
     places: list[Place] = []
     # The path of a list or set leads into its wrapper, such as {"@list": …}.
     paths = dict.fromkeys(
         path[:-1] if path[-1] in COLLECTIONS else path for path in mutable.values()
     )
     for path in paths:
+        # A path inside another mutable field is reached through that field.
         if any(path[:length] in paths for length in range(1, len(path))):
             continue
         field_id: Hashable = ()

@@ -1,4 +1,9 @@
-"""Takes the steps of a directed run on its kernel, and pools the messages that they cause.
+"""Takes the single steps of a *directed run*, which steers a consensus protocol towards a fork.
+
+The *kernel* runs the nodes. The driver makes it deliver messages, fire timers and restart nodes,
+and pools the messages that result. The *group* is the validators that can currently exchange
+messages. A *token* is a client's request, *gossip* only forwards tokens or asks for a status, and a
+``ValueSet`` is a bit mask of proposed values.
 
 The driver distinguishes two sorts of timer. A *poll* restarts itself and changes no state, like a
 heartbeat. A *time-out* makes its node act, usually by leaving the round.
@@ -31,6 +36,7 @@ class Driver(MessagePool):
         self._delivered: Final[set[Hashable]] = set()
         self._slow_disks: Final[list[Process]] = []
         self._collected = 0
+        """The number of the kernel's sent messages that ``take_sent`` has returned."""
         self._last_token = 0
         self._tokens: Final[dict[str, tuple[int, int]]] = {}
         """The number of each process's last token, and its boots at that time."""
@@ -161,7 +167,8 @@ class Driver(MessagePool):
     # Restarts and disks
 
     def restart(self, process: Process, *, amnesia: bool = False) -> None:
-        """Boot a process again. A mempool gets its token again, as its client would send it."""
+        """Boot a process again. A node with a mempool gets its token again, as its client would
+        resend it."""
         if self.has_ended:
             return
         self.kernel.restart(process, amnesia=amnesia)
@@ -190,7 +197,7 @@ class Driver(MessagePool):
                 if self.has_ended or not self.kernel.sync(process):
                     break
 
-    # Tokens, after "Submitting" in the pipe's reference
+    # Tokens, which are submitted as the interface for external protocols prescribes
 
     def offer_token(self, process: Process, *, to_followers: bool = False) -> bool:
         """Give a process a token of its own if it can use one, and return whether it got one.

@@ -2,7 +2,13 @@
 
 A receiver nearly always refuses a random value. So a forgery starts from a genuine message, its
 *template*, and replaces one part by a known part of the same shape. Other occurrences of the old
-value are replaced too. The kernel verifies each forgery that is sent; nothing here must be exact.
+value are replaced too. The kernel, which runs the nodes, verifies that the attacker could have
+signed each forgery that is sent, so nothing here must be exact.
+
+The aim is to replace the *incumbent* (the value that is decided, or leading) by a *rival*. Messages
+name a value by its *token*, a client's request, or by an *id*, such as a block's hash. A message's
+*labels* are its index and round. Each ``_PERCENT`` constant is the probability of the event that
+its docstring describes.
 """
 
 from __future__ import annotations
@@ -99,6 +105,7 @@ class Forgeries:
         self._learnt = len(known)
 
     def _add(self, field_id: Hashable, value: Any) -> None:
+        """Index a value and all its parts; a signed one also as a vote."""
         text = msgspec.json.encode(value)
         self._parts[field_id].setdefault(text, value)
         alike = self._parts[self._shape(value)]
@@ -212,6 +219,7 @@ class Forgeries:
 
     def _with_numbers(self, substitutions: Substitutions, draft: Draft) -> Substitutions:
         """Choose where numbers are substituted: nowhere, in fields of the same name, or in all."""
+        # The key of a number is a (field, number) tuple; see ``key_of``.
         numbers = {old[1]: new for old, new in substitutions.items() if isinstance(old, tuple)}
         if self._choices.chance(KEEP_NUMBERS_PERCENT):
             return {old: new for old, new in substitutions.items() if not isinstance(old, tuple)}
@@ -222,6 +230,7 @@ class Forgeries:
         return substitutions
 
     def _other_value(self, place: Place) -> Any:
+        """Draw a replacement for the value at a place."""
         choices = self._choices
         old = place.value
         shape = self._shape(old)
@@ -259,7 +268,7 @@ class Forgeries:
         if not vote_sets:
             return like
         shape = self._shape(like[0])
-        alike = [each for each in vote_sets if self._shape(next(iter(each.values()))) == shape]
+        alike = [group for group in vote_sets if self._shape(next(iter(group.values()))) == shape]
         if alike and choices.chance(SAME_CLASS_PERCENT):
             vote_sets = alike
 

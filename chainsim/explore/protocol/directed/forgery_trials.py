@@ -1,4 +1,8 @@
-"""Tries forgeries on copies of one honest node, and ranks what they make it do."""
+"""Tries forged messages on copies of one honest node, and ranks what they make it do.
+
+The attacker wants the node to abandon the *incumbent* (the value that is decided, or leading) for a
+*rival*. A *statement* is the meaning of a message, such as a vote for some value in some round.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,8 @@ class Gain(IntEnum):
 
 
 class ForgeryTrials:
-    """Trials from one state of a node. Each delivers a forgery and then the rest of its phase."""
+    """Experiments (*trials*) on copies of one state of a node. Each delivers a forgery, and then
+    the ``others``: the node's remaining messages of the same kind and round."""
 
     def __init__(
         self, driver: Driver, goal: Goal, receiver: Process, image: NodeImage, others: list[Message]

@@ -1,7 +1,12 @@
-"""The goal of a directed run: hide the first decision, and let another node decide a rival.
+"""The goal of a *directed run*: hide the first decision, and let another node decide a different
+value.
 
-A run is lost once a second honest node decides the incumbent. Trying each delivery on a copy would
-avoid that, but costs more runs than it saves.
+The *incumbent* is the decided value, or until then the one that honest nodes supported last. Any
+other undecided value is a *rival*. Values are clients' requests (*tokens*), and a ``ValueSet`` is a
+bit mask of them.
+
+A run is lost once a second honest node decides the incumbent. Trying each delivery on a copy of its
+receiver (a *trial*) would avoid that, but costs more runs than it saves.
 """
 
 from __future__ import annotations

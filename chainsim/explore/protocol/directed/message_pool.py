@@ -1,7 +1,12 @@
-"""Keeps the undelivered messages of a directed run, and records the statements of each node.
+"""Keeps the undelivered messages of a *directed run*, which steers a protocol towards a fork.
 
+The run is a sequence of partitions, in each of which one *group* of validators exchanges messages.
 A message is either queued for the current group or held back. One that is held back is not lost: it
 can still arrive in a later partition.
+
+The pool also records each node's *statements*: the meanings of its messages, which resends share. A
+``ValueSet`` is a bit mask of proposed values. A message *is labelled* if it names a round, and
+*gossip* only forwards requests or asks for a status.
 """
 
 from __future__ import annotations
@@ -116,6 +121,7 @@ class MessagePool:
                 self.held_back[Envelope(message, receiver)] = None
 
     def _note(self, message: Message, statement: Statement) -> None:
+        """Record a statement, and if it is new, its sender's round and progress."""
         self.tracker.note_sent(message.sender, statement.values)
         earlier = self.statements_by[message.sender]
         if statement in earlier:

@@ -1,8 +1,14 @@
-"""Restarts an honest node, or times it out early, where a trial shows that this may break safety.
+"""Restarts an honest node, or times it out early, where a *trial* on a copy shows that this may
+cause a fork.
 
-A restart is useful if the node then makes a statement that it otherwise would not, because it has
-forgotten a vote or a lock. An early time-out is useful if the node still votes in the round that it
-has left. Correct nodes seldom do either, and a fault at a random moment mostly wastes the run.
+A restart is useful if the node then makes a *statement* (sends a message with a new meaning) that
+it otherwise would not, because it has forgotten a vote or a lock. An early time-out is useful if
+the node still votes in the round that it has left. Correct nodes seldom do either, and a fault at a
+random moment mostly wastes the run.
+
+The *incumbent* is the value that is decided or leading, and a *rival* is any other. A *phase* is
+all messages of one kind in one round. Each ``_PERCENT`` constant is the probability of the event
+that its docstring describes.
 """
 
 from __future__ import annotations
@@ -104,8 +110,8 @@ class NodeFaults:
         driver, goal = self._driver, self._goal
         if goal.first_decider is not None or not goal.is_rival(driver.values_of(coming)):
             return
-        own = [envelope for envelope in driver.held_back if envelope.receiver == process.id]
-        stale = [envelope for envelope in own if goal.supports_incumbent(envelope.message)]
+        addressed = [envelope for envelope in driver.held_back if envelope.receiver == process.id]
+        stale = [envelope for envelope in addressed if goal.supports_incumbent(envelope.message)]
         if not stale:
             return
         last_phase = phase_of(stale[-1].message)
@@ -127,9 +133,13 @@ class NodeFaults:
         if message.round < driver.rounds[process.name] and not driver.is_view_change(message):
             return True
         values = driver.values_of(message)
-        for own in driver.statements_by[process.name]:
+        for earlier in driver.statements_by[process.name]:
             # Two sets of values conflict if neither extends the other.
-            if own.log_index == message.index and own.values & ~values and values & ~own.values:
+            if (
+                earlier.log_index == message.index
+                and earlier.values & ~values
+                and values & ~earlier.values
+            ):
                 return True
         return False
 
@@ -145,6 +155,7 @@ class NodeFaults:
         gained = self._answers(process, booted, inbox)
         if not inbox:
             gained = {new for new in gained if not new.values & self._goal.incumbent}
+        # Answers that the node gives without a restart too are no gain.
         if gained:
             gained -= self._answers(process, Trial(driver.kernel, process, image), inbox)
         if gained:

@@ -1,7 +1,13 @@
-"""The probabilities with which ``run.py`` draws a directed run.
+"""The probabilities with which ``run.py`` draws a *directed run*, which steers a protocol towards a
+fork.
 
-A tuple lists equally likely outcomes. The keys "before" and "after" refer to the first decision,
-and "attacked" and "honest" say whether the run has Byzantine nodes.
+The run is a sequence of network partitions, in each of which one *group* of validators advances. It
+tries to make one node decide a value (the *incumbent*), and another node a *rival*. A *phase* is
+all messages of one kind in one round, and a *twin* is a fresh copy of a Byzantine node.
+
+Each ``_PERCENT`` constant is the probability of the event that its docstring describes. A tuple
+lists equally likely outcomes. The keys "before" and "after" refer to the first decision, and
+"attacked" and "honest" say whether the run has Byzantine nodes.
 """
 
 from typing import Final

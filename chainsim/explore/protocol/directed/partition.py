@@ -1,4 +1,12 @@
-"""Runs one partition of a directed run, in which a group of validators advances phase by phase."""
+"""Runs one network partition of a *directed run*, which steers a consensus protocol towards a fork.
+
+In a partition, one *group* of validators advances phase by phase; a *phase* is all messages of one
+kind, index and round. Messages to other validators are held back. The run tries to replace the
+*incumbent* (the value that is decided, or leading) by a *rival*. A *statement* is the meaning of a
+message, which its resends share.
+
+Each ``_PERCENT`` constant is the probability of the event that its docstring describes.
+"""
 
 from __future__ import annotations
 
@@ -114,6 +122,7 @@ class ActivePartition:
             progress = driver.progress
             statements = len(driver.statements)
             if not self._advance():
+                # The group is idle. Try the next way to wake it, or give up.
                 if wake_ups == len(WAKE_UPS) or len(failed_rounds) >= max_rounds:
                     return
                 if self._wake_up(WAKE_UPS[wake_ups], is_first=wake_ups == 0):
@@ -238,7 +247,7 @@ class ActivePartition:
         driver, goal, choices = self._driver, self._goal, self._choices
         inboxes: dict[str, list[Envelope]] = defaultdict(list)
         # Messages for the incumbent come last, so that a quorum can form without them.
-        for envelope in sorted(envelopes, key=lambda each: goal.names_incumbent(each.message)):
+        for envelope in sorted(envelopes, key=lambda sent: goal.names_incumbent(sent.message)):
             inboxes[envelope.receiver].append(envelope)
         receivers = choices.shuffled(list(inboxes))
         if goal.first_decider is None and goal.incumbent:

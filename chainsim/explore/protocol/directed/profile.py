@@ -1,4 +1,8 @@
-"""Learns how a protocol behaves, so that the search needs no settings for it."""
+"""Learns how a consensus protocol behaves, so that the search for forks needs no settings for it.
+
+Most is learnt from a *healthy run*, which has no faults. The *kernel* runs the nodes, a *token* is
+a client's request, and a *phase* is all messages of one kind in one round.
+"""
 
 from __future__ import annotations
 
@@ -42,8 +46,9 @@ class ProtocolProfile:
         return timer in self.periodic_timers and timer not in self.time_out_timers
 
     def learn_gossip(self, kernel: Kernel) -> None:
-        """Find the kinds that several new nodes send without storing anything, when a periodic
-        timer expires or they get a token. A leader's proposal comes from one node only."""
+        """Set ``gossip_kinds``: the kinds of message that several freshly booted nodes send without
+        storing anything, when a periodic timer expires or they get a token. That excludes a
+        leader's proposal, which comes from one node only."""
         at_boot = {message.kind for message in kernel.sent}
         senders: dict[str, set[str]] = defaultdict(set)
         for number, process in enumerate(kernel.honest, 1):

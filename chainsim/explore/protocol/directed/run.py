@@ -1,4 +1,11 @@
-"""Chooses the partitions of one directed run: their groups, lengths and options."""
+"""Makes one *directed run*, which steers a consensus protocol towards a fork.
+
+The run is a sequence of network partitions, whose groups, lengths and options are chosen here.
+Lengths count *phases*: all messages of one kind, index and round. After a few interrupted
+partitions, one lasts until an honest node, the *first decider*, decides a value, the *incumbent*.
+Further partitions try to make another node decide a *rival*. The package's docstring has an
+example.
+"""
 
 from __future__ import annotations
 
@@ -88,6 +95,7 @@ class DirectedRun:
             self._seek_rival(self._goal.first_decider)
 
     def _warm_up(self) -> None:
+        """Decide the first indexes without faults, and seek the fork at the next one."""
         self._goal.begin_at(UNLIMITED)  # no decision of the warm-up counts as the first
         until_index = self._driver.last_index = self._choices.pick(odds.WARM_UP_INDEXES)
         healthy = ActivePartition(self._search, PartitionOptions())
@@ -123,6 +131,7 @@ class DirectedRun:
         self._next_partition(UNLIMITED)
 
     def _next_partition(self, phases: int) -> None:
+        """Run a new or a resumed partition for about ``phases`` phases."""
         choices, goal = self._choices, self._goal
         if goal.is_over:
             return
@@ -226,6 +235,7 @@ class DirectedRun:
                 driver.queue.append(envelope)
 
     def _prepare_attack(self, options: PartitionOptions) -> None:
+        """Perhaps replace Byzantine members by fresh copies (twins), and open with a forgery."""
         driver, goal, attacker = self._driver, self._goal, self._search.attacker
         if TWINS in self._allowed and goal.incumbent:
             for process in driver.members:

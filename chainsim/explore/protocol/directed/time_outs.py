@@ -1,4 +1,9 @@
-"""Wakes up a group that has no message to deliver, with resends, tokens and time-outs."""
+"""Wakes up an idle group of validators with resends, new requests (*tokens*) and time-outs.
+
+A *directed run*, which steers a protocol towards a fork, controls all timers. It calls this module
+when the *group* (the validators that can reach each other) has no message left to deliver. A *poll*
+is a timer that only resends or asks for a status, and a *time-out* one that makes its node act.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,8 @@ MAX_TICKS: Final = 40
 WakeUp = Literal["time-out", "resend", "resend-all"]
 """A way to make an idle group send again. A time-out also follows a resend that sends nothing."""
 WAKE_UPS: Final[tuple[WakeUp, ...]] = ("time-out", "resend", "time-out", "resend-all", "time-out")
-"""The order of attempts since the last progress. Resends come late: they spread the incumbent."""
+"""The order of attempts since the last progress. Resends come late, because they spread the value
+that the run wants to displace."""
 
 
 class TimeOuts:
