@@ -1,4 +1,9 @@
-"""``log``: replays a log of payments and trades at their clock times."""
+"""``log``: replays a log of payments and trades at their clock times.
+
+A workload plans *submissions*: transactions, each with a sender and a virtual time. This one makes
+them from a user's records, such as an export from an RTGS system. ``problems`` validates the rows
+while the scenario is loaded. ``whole(x)`` tells whether ``x`` was read without errors.
+"""
 
 from __future__ import annotations
 
@@ -37,6 +42,7 @@ _FEW_NAMES: Final = 3
 """The maximum number of unknown parties that are reported individually."""
 
 _LEDGER_ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._/+-]{0,63}")
+"""The pattern of an id that the ledger accepts for a trade or a queued payment."""
 
 ClockTime = Annotated[
     str,
@@ -129,7 +135,11 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         planner = _Planner(self, context)
-        planned = [it for index in range(len(self.rows)) for it in planner.submissions(index)]
+        planned = [
+            submission
+            for index in range(len(self.rows))
+            for submission in planner.submissions(index)
+        ]
         planned.sort(key=lambda submission: submission.at_us)
         yield from planned
 
@@ -141,6 +151,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
                 yield row, planned[2]
 
     def ordering(self, context: Context) -> Ordering:
+        # As usual for bulk load, a row doesn't wait for recent steps on the same accounts.
         return "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -151,26 +162,31 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         if self._has_urgent_rows():
             yield from urgency_problems("rows", context, has_queue=self.queue)
         planner = _Planner(self, context)
-        found: dict[str, list[tuple[int, BadRow]]] = {}
+        # One mistake often affects many rows, so the errors are grouped as (row index, error).
+        by_cause: dict[str, list[tuple[int, BadRow]]] = {}
         for index in range(len(self.rows)):
             for error in planner.errors(index):
-                found.setdefault(error.cause, []).append((index, error.with_traceback(None)))
-        causes = [cause for cause, alike in found.items() if isinstance(alike[0][1], UnknownName)]
+                by_cause.setdefault(error.cause, []).append((index, error.with_traceback(None)))
+        # If many names are unknown, one error lists them all.
+        causes = [
+            cause for cause, alike in by_cause.items() if isinstance(alike[0][1], UnknownName)
+        ]
         unknown = planner.unknown_names() if causes else []
         if len(unknown) > _FEW_NAMES:
-            groups = [found.pop(cause) for cause in causes]
+            groups = [by_cause.pop(cause) for cause in causes]
             index, first = groups[0][0]
             shown = listed(unknown, MAX_PROBLEMS, ", …")
             text = f"{len(unknown):,} names are not known parties or accounts: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
             yield first.at(index, text)
-        for alike in list(found.values())[:MAX_PROBLEMS]:
+        # Each remaining cause is reported at the row whose remedy covers the whole group.
+        for alike in list(by_cause.values())[:MAX_PROBLEMS]:
             index, problem = max(alike, key=lambda item: item[1].rank)
             count = f" ({len(alike):,} such rows)" if len(alike) > 1 else ""
             yield problem.at(index, f"{problem}{count}")
 
     def similar_names(self, context: Context) -> dict[str, str]:
-        """The ids for the names in the rows that only resemble that of a party or account."""
+        """Maps each name in the rows that only resembles a party's or account's name to its id."""
         names = dict.fromkeys(name for row in self.rows for name in (row.from_, row.to))
         return Directory(context, self.cash, self.securities).similar(names)
 
@@ -199,11 +215,13 @@ class _Planner:
         self._context: Final = context
         self._clock: Final = Clock(context)
         self._directory: Final = Directory(context, log.cash, log.securities)
-        logs = (it for it in context.workloads if isinstance(it, Log) and whole(it.rows))
-        self._uses: Final = Counter(row.reference for it in logs for row in it.rows)
+        logs = (load for load in context.workloads if isinstance(load, Log) and whole(load.rows))
+        self._uses: Final = Counter(row.reference for load in logs for row in load.rows)
+        """The number of rows with each reference, in all logs of the scenario."""
 
     def errors(self, index: int) -> list[BadRow]:
-        """A row's first error, and any in its names, which a wrong date or amount would hide."""
+        """Lists a row's first error, and also its unknown names, which an error in the date or the
+        amount would otherwise hide."""
         try:
             self.transaction(index)
         except BadRow as error:
@@ -230,6 +248,7 @@ class _Planner:
             return
         at_us, sender, body = planned
         steps = [Submission.of(at_us, sender, body)]
+        # A trade takes a second transaction, with which the buyer confirms it.
         if isinstance(body, tx.DvpPropose):
             match = tx.DvpMatch(id=body.id)
             steps.append(Submission.of(at_us + self._log.step, body.counterparty, match))
@@ -246,6 +265,7 @@ class _Planner:
         deadline_us = self._deadline_us(row, at_us)
         if row.is_trade:
             return at_us, *self._trade(index)
+        # The row moves either securities or cash. Only cash can wait in the ledger's queue.
         if row.quantity is not None:
             moved = directory.securities(row.quantity)
         elif row.amount is not None:
@@ -302,6 +322,7 @@ class _Planner:
         return deadline_us
 
     def _trade(self, index: int) -> tuple[str, tx.DvpPropose]:
+        """The seller, and its proposal of delivery versus payment. Raises ``BadRow``."""
         row, directory = self._log.rows[index], self._directory
         assert row.quantity is not None
         if not self._context.genesis.rules.queues:

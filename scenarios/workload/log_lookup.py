@@ -1,4 +1,9 @@
-"""Finds the virtual times, accounts and assets that the rows of a log refer to."""
+"""Finds the virtual times, accounts and assets that the rows of a log refer to.
+
+The ``log`` workload replays a user's records of payments and trades. They give dates, clock times
+and names such as "Bank A", whereas a transaction needs microseconds since the run's start, and the
+ids of the genesis (the ledger's initial state). ``Clock`` and ``Directory`` translate them.
+"""
 
 from __future__ import annotations
 
@@ -30,13 +35,17 @@ from scenarios.workload.base import Context
 from scenarios.workload.days import Days
 
 AS_DEALERS: Final = 'defaults = { role = "dealer" }'
+"""The option of a log file that registers each unknown name as a dealer, that is, a bank."""
 ADD_PARTIES: Final = f"to add all unknown names as dealers without funds{option_advice(AS_DEALERS)}"
 _OR_SKIP: Final = 'outside = "skip" in the workload'
 
 
 class BadRow(Exception):
-    """An error in one field of a row. Of the errors with one ``cause``, only the first with the
-    highest ``rank`` is reported: its remedy covers them all."""
+    """An error in one field of a row.
+
+    Errors with the same ``cause`` are reported once. The one with the highest ``rank`` is chosen,
+    because its remedy covers the others: of the rows that are too early, for example, the earliest.
+    """
 
     def __init__(self, field: str, message: str, cause: str = "", rank: int = 0) -> None:
         super().__init__(message)
@@ -45,7 +54,7 @@ class BadRow(Exception):
         self.rank: Final = rank
 
     def at(self, index: int, message: str) -> ScenarioError:
-        """This error in the row ``index``, with a message that may cover further rows."""
+        """Makes this a scenario error at the row ``index``; ``message`` may cover further rows."""
         option = AS_DEALERS if isinstance(self, UnknownName) else ""
         path, has_remedy = f"rows[{index}].{self.field}", isinstance(self, WithRemedy)
         return ScenarioError(path, message, has_remedy=has_remedy, file_option=option)
@@ -63,15 +72,19 @@ class Clock:
     """Maps business dates and clock times to virtual time."""
 
     def __init__(self, context: Context) -> None:
-        days = next((it for it in context.workloads if isinstance(it, Days)), None)
+        days = next((load for load in context.workloads if isinstance(load, Days)), None)
         self.first: Final = context.genesis.first_business_day
         self.opens_days: Final = days is not None
+        """Whether a ``days`` workload opens further business days after the first."""
         self._context: Final = context
         self._timetable: Final = context.timetable(days.start if days else 0)
 
     def inside_us(self, day: datetime.date, clock_us: int, margin_us: int) -> int:
-        """The virtual time of a clock time. Raises ``BadRow`` unless it is on a business day of the
-        run, and ``margin_us`` before the end."""
+        """Converts a time of day, in microseconds since midnight, to virtual time.
+
+        Raises ``BadRow`` unless it is on a business day of the run, and more than ``margin_us``
+        before the run's end.
+        """
         if not is_business_day(day, self._timetable.closed):
             remedy = f"correct the date or genesis.calendar, or set {_OR_SKIP}; to send the row "
             remedy += 'later, give its file the option weekends = "next-business-day"'
@@ -82,6 +95,7 @@ class Clock:
             raise FixableRow("date", f"{text}; {remedy}", "early", -day.toordinal())
         at_us = self._timetable.time_on(day, clock_us)
         if at_us + margin_us >= self._context.duration_us:
+            # The duration that would include this day, rounded up to whole seconds.
             needed = show_duration(-(-(self.end_us(day) + margin_us) // 10**6) * 10**6)
             text = f"{day} at this time is after the end of the run, which begins on {self.first}"
             remedy = f'set duration = "{needed}", a later calendar.start, or {_OR_SKIP}'
@@ -105,21 +119,28 @@ class Directory:
     """The accounts and assets of a genesis, by the names that a log may use for them."""
 
     def __init__(self, context: Context, cash: str, securities: str) -> None:
+        """``cash`` and ``securities`` name a party's usual accounts, as in ``PARTY/cash``."""
         self._genesis: Final = context.genesis
         self._closed: Final = context.closed()
         self._suffixes: Final = {"cash": cash, "securities": securities}
         self._series: Final = {series.id: series for series in self._genesis.series}
         self._accounts: Final = {account.id: account for account in self._genesis.accounts}
-        self._held: Final = {(it.account, it.asset) for it in self._genesis.balances}
+        self._held: Final = {(balance.account, balance.asset) for balance in self._genesis.balances}
+        """The (account, asset) pairs that have an opening balance."""
         self._holders: Final = {account for account, _ in self._held}
-        self._owned: Final[dict[str, list[Account]]] = {it.id: [] for it in self._genesis.parties}
+        parties = self._genesis.parties
+        self._owned: Final[dict[str, list[Account]]] = {party.id: [] for party in parties}
         for account in self._genesis.accounts:
             self._owned[account.owner].append(account)
-        names = [(name, it.id) for it in self._genesis.parties for name in (it.id, it.name, it.lei)]
-        names += [(it, it) for it in self._accounts]
+        names = [
+            (name, party.id) for party in parties for name in (party.id, party.name, party.lei)
+        ]
+        names += [(id_, id_) for id_ in self._accounts]
         self._named: Final = NameIndex((name, id_) for name, id_ in names if name)
         self._found: Final[dict[tuple[str, str, bool], Account]] = {}
+        """Caches the results of ``account``."""
         self._unknown: Final[dict[str, str]] = {}
+        """Caches the error message for each unknown or ambiguous name."""
 
     def cash(self, text: str) -> Money:
         """An amount in a currency of the ledger. Raises ``BadRow``."""
@@ -146,6 +167,7 @@ class Directory:
         field, price = ("clean_price", clean) if dirty is None else ("dirty_price", dirty)
         if price is None or not Decimal("0.0001") <= price <= 10**15 or series.metal:
             raise BadRow(field, "expected a price per 100 of face value, above zero")
+        # The suffix _e4 means ten-thousandths. A clean price lacks the accrued interest.
         price_e4 = Fraction(price) * UNIT_E4
         if dirty is None:
             try:
@@ -156,8 +178,11 @@ class Directory:
         return _checked(Money(series.currency, amount), field)
 
     def account(self, name: str, asset: str, field: str, *, is_other_leg: bool = False) -> Account:
-        """The account that ``name`` uses for an asset. A trade that names a securities account pays
-        through that owner's cash account (``is_other_leg``). Raises ``BadRow``."""
+        """The account that ``name``, a party or an account, uses for an asset. Raises ``BadRow``.
+
+        With ``is_other_leg``, an account's name stands for its owner. Thus a trade that names a
+        securities account pays through that owner's cash account.
+        """
         key = (name, asset, is_other_leg)
         if key not in self._found:
             id_ = self.id_of(name, field)
@@ -172,15 +197,16 @@ class Directory:
         return bool(self._named.nearest(name))
 
     def similar(self, names: Iterable[str]) -> dict[str, str]:
-        """The ids for those ``names`` that only resemble the name of a party or an account."""
-        found = {it: self._named.nearest(it) for it in names if not self._named.equal(it)}
-        return {name: ids[0] for name, ids in found.items() if len(ids) == 1}
+        """Maps each name that only resembles the name of exactly one party or account to its id."""
+        matches = {name: self._named.nearest(name) for name in names if not self._named.equal(name)}
+        return {name: ids[0] for name, ids in matches.items() if len(ids) == 1}
 
     def id_of(self, name: str, field: str) -> str:
         """The party or account that a row's ``field`` names. Raises ``BadRow``."""
         if name in self._accounts or name in self._owned:
             return name
-        ids = self._named.nearest(name)  # the rows of stored runs rely on the widest match
+        # The loosest match is allowed, because the rows of stored runs rely on it.
+        ids = self._named.nearest(name)
         if len(ids) == 1:
             return ids[0]
         if name not in self._unknown:
@@ -188,6 +214,7 @@ class Directory:
             if ids:
                 text = f"{quoted(name)} may be {' or '.join(ids)}; {remedy}"
             else:
+                # Only the first 20 unknown names get a "did you mean".
                 hint = typing_hint(name, self._owned) if len(self._unknown) < 20 else ""
                 text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
@@ -195,12 +222,19 @@ class Directory:
         raise (FixableRow if ids else UnknownName)(field, self._unknown[name])
 
     def _account_of(self, party: str, asset: str, field: str) -> Account:
-        """Choose a party's account for an asset: the one with the configured name, unless it holds
-        only other currencies; else the only one that holds the asset; else the party's only one."""
+        """Chooses a party's account for an asset, in this order of preference:
+
+        - the usual account, such as ``PARTY/cash``, if the asset is a security or the account is
+          empty;
+        - the only account that holds the asset;
+        - the usual account, or the party's only one.
+        """
         option = "securities" if asset in self._series else "cash"
         owned = self._owned[party]
-        usual = [it for it in owned if it.id == account_id(party, self._suffixes[option])]
-        funded = [it for it in owned if (it.id, asset) in self._held]
+        usual = [
+            account for account in owned if account.id == account_id(party, self._suffixes[option])
+        ]
+        funded = [account for account in owned if (account.id, asset) in self._held]
         if usual and (option == "securities" or usual[0].id not in self._holders):
             return usual[0]
         if len(funded) == 1:

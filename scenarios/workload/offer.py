@@ -1,4 +1,9 @@
-"""``offer``: the issuer sells a series to investors or banks at a fixed price, or buys it back."""
+"""``offer``: the issuer sells a series to investors or banks at a fixed price, or buys it back.
+
+A *series* is one issue of a bond, bill or tokenised commodity. The role ``sbp`` is the central
+bank, and ``mof`` the ministry of finance. Amounts are in minor units (cents), and ``_e4`` marks
+ten-thousandths. A *crowd* is a group of generated investors with numbered accounts.
+"""
 
 from __future__ import annotations
 
@@ -99,13 +104,20 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             minimum=_stated(series, self.minimum),
             increment=_stated(series, self.increment),
         )
-        owners = (it.owner for it in context.genesis.accounts if it.id == series.issuer_account)
+        owners = (
+            account.owner
+            for account in context.genesis.accounts
+            if account.id == series.issuer_account
+        )
         issuer = next(owners, context.sender("mof"))
         yield Submission.of(self.start, issuer, opening, sbp)
+        # Deposits and orders are sent only while the market is open, if it opens at all before the
+        # close. `placed` turns offsets within those periods into virtual times.
         opened = context.hours or context.real_weeks
         periods = list(opened.periods(self.start, self.close)) if opened else []
         periods = periods or [(self.start, self.close)]
         quarter_us, count = total_us(periods) // 4, len(accounts)
+        # The deposits are spread over the first eighth of that time.
         if self.deposit is not None:
             deposit = parse_amount(self.deposit)
             times_us = placed((quarter_us * n // (2 * count) for n in range(count)), periods)
@@ -114,6 +126,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
                     account=account.id, amount=tx.Money(deposit.asset, deposit.minor)
                 )
                 yield Submission.of(at_us, self.minter or sbp, mint)
+        # The orders are spread over its second and third quarter.
         stream, sizes = context.stream("orders"), self._sizes(series)
         times_us = placed((quarter_us + 2 * quarter_us * n // count for n in range(count)), periods)
         for at_us, account in zip(times_us, accounts, strict=True):
@@ -128,7 +141,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         yield Submission.of(self.close, sbp, tx.OfferClose(offer=opening.id))
         paying = tx.OfferSettle(offer=opening.id, limit=self.page)
         for at_us in self._pages(settlement[0], len(accounts)):
-            # Refused orders leave surplus pages, which get E_DUP.
+            # If orders were refused, the last pages are needless; the ledger rejects them (E_DUP).
             yield Submission.of(at_us, sbp, paying, task=f"OFFER_SETTLE {opening.id}")
 
     def outline(self, context: Context) -> Iterator[Submission]:
@@ -143,15 +156,20 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield from (account.id for account in self._accounts(context))
 
     def _accounts(self, context: Context) -> list[Account]:
-        """The genesis accounts that place orders, each listed by its id or its batch's prefix."""
+        """The accounts that place orders; ``accounts`` names each by its id or by its crowd."""
         names = set(self.accounts)
-        return [it for it in context.genesis.accounts if it.id in names or _crowd(it.id) in names]
+        return [
+            account
+            for account in context.genesis.accounts
+            if account.id in names or _crowd(account.id) in names
+        ]
 
     def _sizes(self, series: Series) -> range:
         """The sizes from ``min_order`` to ``max_order`` that the offer accepts, in minor units."""
         step = _minor(self.increment) or series.denomination
         smallest = _minor(self.minimum) or step
         low = _minor(self.min_order) or smallest
+        # Round `low` up to the minimum plus whole increments.
         first = max(smallest, low + (smallest - low) % step)
         return range(first, (_minor(self.max_order) or low) + 1, step)
 
@@ -165,7 +183,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
 
     def _pages(self, day_us: int, orders: int) -> list[int]:
         """The send time of each OFFER_SETTLE, which settles up to ``page`` orders."""
-        count = -(-orders // self.page)
+        count = -(-orders // self.page)  # rounded up
         return [day_us + self.settle_after + page * self.page_interval for page in range(count)]
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -178,12 +196,12 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         yield from context.version_problems(
             RuleSet.order_sizes, minimum=self.minimum, increment=self.increment
         )
-        yield from unknown("minter", "party", self.minter, [it.id for it in genesis.parties])
-        crowds = {_crowd(it.id) for it in genesis.accounts} - {""}
-        known = crowds.union(it.id for it in genesis.accounts if not _crowd(it.id))
+        yield from unknown("minter", "party", self.minter, [party.id for party in genesis.parties])
+        crowds = {_crowd(account.id) for account in genesis.accounts} - {""}
+        known = crowds.union(account.id for account in genesis.accounts if not _crowd(account.id))
         accounts = self._accounts(context)
         for index, name in enumerate(self.accounts):
-            if name not in known and all(it.id != name for it in accounts):
+            if name not in known and all(account.id != name for account in accounts):
                 yield from unknown(f"accounts[{index}]", "account or crowd", name, sorted(known))
         if self.minter is not None and self.deposit is None:
             yield ScenarioError("minter", "the minter has nothing to mint: add `deposit`")
@@ -195,6 +213,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
                 raise UnitError(f"expected a price above zero, per {per}")
         except UnitError as error:
             yield ScenarioError("price", str(error))
+        # Order sizes are checked only if all amounts are valid.
         if series:
             yield from [*self._amount_problems(series)] or self._size_problems(series)
         yield from self._time_problems(context, series, len(accounts))
@@ -231,7 +250,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield ScenarioError(
                 "close", "the offer settles on a later day; add a days workload to open it"
             )
-        elif self.start <= min(it.start for it in context.workloads if isinstance(it, Days)):
+        elif self.start <= min(load.start for load in context.workloads if isinstance(load, Days)):
             yield ScenarioError("start", "the offer would open before the first business day")
         elif series and not series.issue_date <= settlement[1] < series.maturity_date:
             life = f"from {series.issue_date} until before {series.maturity_date}"
@@ -251,6 +270,6 @@ def _stated(series: Series, amount: str | None) -> tx.Money | msgspec.UnsetType:
 
 
 def _crowd(account: str) -> str:
-    """The part of an account id before a final "/NUMBER"; empty if there is no such suffix."""
+    """The crowd of an account: its id without a final "/NUMBER"; empty if it has no such suffix."""
     prefix, _, number = account.rpartition("/")
     return prefix if number.isdigit() else ""

@@ -1,4 +1,8 @@
-"""``onboarding``: exchanges get from a no-objection certificate to a licence and first clients."""
+"""``onboarding``: takes exchanges from a no-objection certificate to a licence and first clients.
+
+The stages follow Pakistan's licensing of virtual-asset service providers (the role ``vasp``). A
+no-objection certificate (NOC) is the regulator's preliminary approval.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +21,7 @@ from scenarios.verbs.register import PlannedChange, licensing
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("mof", "pvara", "secp")
+"""The authorities that take part: ministry of finance, licensing authority, company registrar."""
 STARTS = ("NONE", "NOC_GRANTED")
 """Licence states from which onboarding begins."""
 
@@ -44,10 +49,10 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
 
     def applicants(self, context: Context) -> tuple[str, ...]:
         """The exchanges that this workload licenses."""
-        found = tuple(
+        unlicensed = tuple(
             p.id for p in context.genesis.parties if p.role == "vasp" and p.licence in STARTS
         )
-        return self.exchanges or found
+        return self.exchanges or unlicensed
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         mof, pvara = context.sender("mof"), context.sender("pvara")
@@ -61,6 +66,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             at_us += self.step
 
     def register_changes(self, context: Context) -> Iterator[PlannedChange]:
+        """Yield the planned changes of licences, parties and accounts; none if this is invalid."""
         if not whole(self) or any(self.problems(context)):
             return
         for step in self.submissions(context):
@@ -71,6 +77,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
         """Yield the (sender, body) pairs of each stage after regulations have commenced."""
         licences = {party.id: party.licence for party in context.genesis.parties}
         names = self.applicants(context)
+        # `licensing` lists one exchange's steps as (role, body); the zip regroups them by stage.
         for number, stage in enumerate(zip(*map(licensing, names), strict=True)):
             # Only the first stage, the no-objection certificate, may be done already.
             yield [
@@ -78,9 +85,9 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
                 for name, (role, body) in zip(names, stage, strict=True)
                 if number > 0 or licences[name] == "NONE"
             ]
-        room = MAX_ID_LENGTH - len("/main")  # An account's id begins with its owner's.
+        max_length = MAX_ID_LENGTH - len("/main")  # An account's id begins with its owner's.
         clients = [
-            (name, fitted_id(name, f"-client-{k + 1}", room))
+            (name, fitted_id(name, f"-client-{k + 1}", max_length))
             for name in names
             for k in range(self.clients)
         ]

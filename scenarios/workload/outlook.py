@@ -1,4 +1,9 @@
-"""Reads from the other workloads what banks know in advance: days, deliveries and purchases."""
+"""Reads from the other workloads what banks know in advance: days, deliveries and purchases.
+
+A workload that depends on the others' plans can look up here when each business day opens, from
+when an account may hold an asset, and what it must deliver each day. A *holding* is an (account,
+asset) pair, and a *step* is one planned transaction. Nothing is executed.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,10 @@ from scenarios.workload.base import Context
 
 
 class Outlook:
-    """The planned business of all workloads but the context's own, without expected refusals."""
+    """A digest of the plans of all workloads except the one at ``context.index``.
+
+    Steps that the ledger is expected to refuse count only in ``times_us``.
+    """
 
     def __init__(self, context: Context) -> None:
         self.openings_us: Final[dict[datetime.date, int]] = {}
@@ -31,7 +39,9 @@ class Outlook:
         self._closed: Final = context.closed()
         self._today = datetime.date.min
         self._trades: Final[dict[str, tx.DvpPropose]] = {}
+        """The proposed trades that are not yet accepted, by id."""
         self._auctioned: Final[dict[str, str]] = {}
+        """The series that each auction sells, by the auction's id."""
 
         for balance in context.genesis.balances:
             self._receive(balance.account, balance.asset)
@@ -41,12 +51,14 @@ class Outlook:
             if index != context.index
         ]
         steps = chain.from_iterable(plans)
+        # A day's opening goes before the other steps of the same instant.
         for step in sorted(steps, key=lambda step: (step.at_us, step.type != "DAY_OPEN")):
             self.times_us.append(step.at_us)
             if step.expect_code in ("", OK) and (transaction := tx.decode(step.operation)):
                 self._enter(step.at_us, transaction.body)
 
     def _enter(self, at_us: int, body: tx.Body) -> None:
+        """Records what a transaction will take out of accounts, and what it may put into them."""
         match body:
             case tx.DayOpen() if body.date > self._today:
                 self._today = body.date

@@ -22,9 +22,10 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
     except validators and parties that a fault makes malicious."""
 
     def _senders(self, context: Context) -> tuple[str, ...]:
+        """The listed senders, or else all parties that are neither validators nor attackers."""
         genesis = context.genesis
-        voters = {it.id for it in genesis.validators}  # none, in an invalid scenario
-        others = (it.id for it in genesis.parties if it.id not in voters)
+        voters = {validator.id for validator in genesis.validators}  # none, in an invalid scenario
+        others = (party.id for party in genesis.parties if party.id not in voters)
         return self.senders or tuple(id_ for id_ in others if id_ not in context.attackers)
 
     def submissions(self, context: Context) -> Iterator[Submission]:
@@ -33,6 +34,7 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
             yield Submission.of(at_us, stream.pick(senders), Noop())
 
     def ordering(self, context: Context) -> Ordering:
+        # Each request is sent at its planned time, and waits for no other.
         return "none"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:

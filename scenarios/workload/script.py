@@ -1,4 +1,9 @@
-"""``script``: named parties send given transactions at given times."""
+"""``script``: named parties send given transactions at given times.
+
+Besides planning its steps, a ``Script`` tells other workloads what it will do, such as which series
+it defines. Many of those methods run before validation. They therefore use ``entries`` and
+``whole``, which skip the values that the loader could not read.
+"""
 
 from __future__ import annotations
 
@@ -127,6 +132,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             )
 
     def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
+        """Yield the dates after ``first`` that a step declares to be holidays."""
         for step in self._accepted("HOLIDAYS_ADD"):
             dates = step.body.get("dates")
             for day in dates if isinstance(dates, list) else ():
@@ -140,6 +146,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield step.at, day
 
     def definitions(self, keys: Keys) -> Iterator[Definition]:
+        """Yield the series (bonds, bills or commodities) that the steps define."""
         for step in self._accepted("SERIES_DEFINE"):
             if isinstance(body := _body_of(step, keys, lambda *_: None), SeriesDefine):
                 yield Definition(from_body(body), step.at)
@@ -148,21 +155,24 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         return self.changes(context.keys)
 
     def changes(self, keys: Keys) -> Iterator[PlannedChange]:
-        """Yield the steps that are meant to change parties, accounts, licences or seats."""
-        return self._meant(keys, *REGISTERED_TYPES)
+        """Yield the steps that are meant to change parties, accounts, licences or validators."""
+        return self._changes_of(keys, *REGISTERED_TYPES)
 
     def reports(self, keys: Keys) -> Iterator[PlannedChange]:
         """Yield the steps in which a vault is meant to report its stock."""
-        return self._meant(keys, "VAULT_REPORT")
+        return self._changes_of(keys, "VAULT_REPORT")
 
-    def _meant(self, keys: Keys, *types: str) -> Iterator[PlannedChange]:
+    def _changes_of(self, keys: Keys, *types: str) -> Iterator[PlannedChange]:
+        """Yield the valid steps of some transaction types, unless they expect a refusal."""
         for step in self._accepted(*types):
             if (body := _body_of(step, keys, lambda *_: None)) is not None:
                 yield PlannedChange(step.at, step.from_, body, f"a scripted {step.tx}")
 
     def planned(self, keys: Keys, *, are_ordered: bool) -> Iterator[PlannedChange]:
-        """Yield the ordered or the unordered steps, whatever results they expect. May be called
-        before validation."""
+        """Yield the steps with ``wait = false`` or, if ``are_ordered``, all the others.
+
+        Steps that expect a refusal are included. May be called before validation.
+        """
         for _, step in entries("steps", self.steps, Step):
             if not whole(step) or (step.wait is not False) != are_ordered:
                 continue
@@ -170,14 +180,17 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield PlannedChange(step.at, step.from_, body)
 
     def serviced(self) -> Iterator[object]:
+        """Yield the ids of the series whose coupons or redemption the script pays itself."""
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
             yield step.body.get("series")
 
     def attested(self) -> Iterator[object]:
+        """Yield the ids of the commodity series whose stock a vault attests in the script."""
         for step in self._accepted("VAULT_ATTEST"):
             yield step.body.get("series")
 
     def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
+        """Whether a step fixes a commodity's price on the business day with this number."""
         days = context.planned_days or context.timetable(0)
         return any(
             step.body.get("metal") == commodity and days.number_at(step.at) == day
@@ -210,6 +223,8 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield step
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
+        # Parties come from the genesis, from other workloads, or from a scripted registration. Only
+        # the last kind, the newcomers, are checked for their time and key.
         parties = dict.fromkeys(party.id for party in context.genesis.parties)
         newcomers: dict[str, list[Step]] = {}
         for script in context.workloads:
@@ -242,28 +257,31 @@ def _newcomer_problems(
     """Report a step that a party can't sign, although a script registers that party."""
     if not all(map(whole, registrations)):
         return
-    earlier = [each for each in registrations if each.at <= step.at]
+    earlier = [entry for entry in registrations if entry.at <= step.at]
     if not earlier:
         yield ScenarioError(path, f'"{party}" is registered only later; move this step after that')
-    elif all("public_key" in each.body for each in earlier):
+    elif all("public_key" in entry.body for entry in earlier):
         problem = f'the run has no private key for "{party}"'
         yield ScenarioError(path, f"{problem}; leave public_key out of its PARTY_REGISTER")
 
 
 def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioError]:
-    found: list[ScenarioError] = []
+    errors: list[ScenarioError] = []
 
     def report(path: str, message: str) -> None:
-        found.append(ScenarioError(f"{base}.{path}", message))
+        errors.append(ScenarioError(f"{base}.{path}", message))
 
-    if (body := _body_of(step, context.keys, report)) is not None and not found:
-        found += size_problems(f"{base}.body", body, "split it into several steps")
-    return found
+    if (body := _body_of(step, context.keys, report)) is not None and not errors:
+        errors += size_problems(f"{base}.body", body, "split it into several steps")
+    return errors
 
 
 def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
-    """Whether a step is a KEY_RECOVER whose default is a new key. If an earlier step has rotated
-    the party's key or stated another, the default is the original key, which the step restores."""
+    """Whether a step is a KEY_RECOVER that states no key, and so gets a newly derived one.
+
+    It is False if an earlier step has replaced the party's key: the step then restores the
+    original.
+    """
     if step.tx != "KEY_RECOVER" or "public_key" in step.body or step.expect_code not in (None, OK):
         return False
     scripts = (workload for workload in workloads if isinstance(workload, Script))
@@ -271,6 +289,7 @@ def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
 
 
 def _with_recovered_key(step: Step, context: Context) -> Step:
+    """Fills in the new public key of a KEY_RECOVER that needs one."""
     if not derives_key(step, context.workloads):
         return step
     key = context.keys.recovered(step.body["party"], step.at).public_key
@@ -278,12 +297,14 @@ def _with_recovered_key(step: Step, context: Context) -> Step:
 
 
 def _with_country(step: Step, context: Context) -> Step:
+    """Gives a PARTY_REGISTER the scenario's country, unless the step states one."""
     if step.tx != "PARTY_REGISTER" or not context.country:
         return step
     return msgspec.structs.replace(step, body={"country": context.country, **step.body})
 
 
 def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:
+    """Converts a step's fields to a transaction body, and passes each error to ``report``."""
     fields = step.body
     if step.tx == "KEY_ROTATE" and whole(fields) and whole(step.from_):
         fields = {"new_public_key": keys.successor(step.from_).public_key.hex(), **fields}
@@ -296,18 +317,18 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
     transaction = decode(submission.operation)
     code = None if transaction else E_SCHEMA
     transaction = transaction or out_of_range(submission.operation)
-    found = step(submission.at_us, submission.party, transaction, submission.cosigners)
-    body = found.body
+    converted = step(submission.at_us, submission.party, transaction, submission.cosigners)
+    body = converted.body
     if keys is not None:
         # The default key of a KEY_RECOVER depends on the other steps, so its key always stays.
-        owner = body.get("id") if found.tx == "PARTY_REGISTER" else None
-        usual = [("new_public_key", keys.successor(found.from_).public_key.hex())]
+        owner = body.get("id") if converted.tx == "PARTY_REGISTER" else None
+        usual = [("new_public_key", keys.successor(converted.from_).public_key.hex())]
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)
     assert submission.verb is None, "a script would send the step even if its verb had failed"
-    wait = next((key for key, it in ORDERINGS.items() if it == submission.ordering), None)
+    wait = next((key for key, rule in ORDERINGS.items() if rule == submission.ordering), None)
     via = submission.via or None
-    return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait, via=via)
+    return msgspec.structs.replace(converted, body=body, expect_code=code, wait=wait, via=via)
 
 
 def step(at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...] = ()) -> Step:

@@ -1,4 +1,9 @@
-"""The base class of workloads with a ``rate``, which decides when their transactions arrive."""
+"""The base class of workloads with a ``rate``, which decides when their transactions arrive.
+
+An *arrival* is the start of one request, transfer or trade; subclasses say what it consists of.
+Rates are stored per hour, and times in microseconds. Arrivals fall into *periods* in which the
+market is open: its daily ``hours``, or the business days of ``weeks`` if days last a real 24 hours.
+"""
 
 from __future__ import annotations
 
@@ -77,6 +82,7 @@ class Steady(Workload, frozen=True, kw_only=True):
         if opened is None:
             yield self.start, self.stop
             return
+        # Each period ends early enough for its last trade to finish before the close.
         for from_us, until_us in opened.periods(self.start, self.stop + self.lasts_us):
             if from_us < until_us - self.lasts_us:
                 yield from_us, until_us - self.lasts_us
@@ -86,14 +92,16 @@ class Steady(Workload, frozen=True, kw_only=True):
     ) -> Iterator[int]:
         """Yield the times of evenly spaced arrivals."""
         periods = self.periods(hours, weeks)
-        count = -(-total_us(periods) * self.rate // HOUR_US)
+        count = -(-total_us(periods) * self.rate // HOUR_US)  # rounded up
+        # `placed` turns offsets that count only time within the periods into virtual times.
         return placed((index * HOUR_US // self.rate for index in range(count)), periods)
 
     def arrival_times(self, context: Context) -> Iterable[int]:
         """The times of the arrivals, in order.
 
-        Given their number, the arrivals of a Poisson process are independent and uniform over the
-        period. They have their own stream, so senders and amounts don't depend on ``arrivals``.
+        Random arrivals form a Poisson process with a given count, so they are independent and
+        uniform. They use a separate random stream, so that senders and amounts don't depend on
+        ``arrivals``.
         """
         even = self.even_times(context.hours, context.real_weeks)
         if self.arrivals != "random":
@@ -108,6 +116,7 @@ class Steady(Workload, frozen=True, kw_only=True):
     def steady_count(
         self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None
     ) -> int:
+        """The number of transactions that the workload plans, without generating them."""
         return self.each * self.rate * total_us(self.periods(hours, weeks)) // HOUR_US
 
     def period_problems(self, context: Context) -> Iterator[ScenarioError]:

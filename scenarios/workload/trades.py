@@ -1,4 +1,13 @@
-"""``trades``: the holders of a market trade all its series, at about their prices."""
+"""``trades``: the holders of a market trade all its series, at about their prices.
+
+A *series* is a bond, bill or commodity. Each trade is a delivery versus payment (DvP) in three
+transactions: proposal, acceptance and settlement. The plan is made before the run, so ``_Market``
+keeps its own books of what each trader can afford.
+
+*Verbs* are the scenario's one-line actions, such as ``pay``. The verb ``move`` takes an investor's
+holdings to a new custodian, and so to a new account. A *typed* step is one that a user entered
+during a live session. Prices with ``_e4`` are in ten-thousandths.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +46,8 @@ SPREAD: Final = 200
 DRAWS: Final = 20
 """The number of times that an arrival looks for a buyer who can pay, before it is left out."""
 MOVE_US: Final = 5_000_000
-"""The time after its `move` in which an investor doesn't trade, as a move may have no order."""
+"""The time after its `move` in which an investor doesn't trade, since a trade may not wait for
+it."""
 
 Holding = tuple[str, str]
 """(account, asset)."""
@@ -85,7 +95,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
         return iter(sorted(self.steps_in(context, market), key=lambda step: step.at_us))
 
     def steps_in(self, context: Context, market: _Market) -> Iterator[Submission]:
-        """Yield the steps of each trade, and enter the trade into ``market``."""
+        """Yield the three transactions of each trade, and book the trade in ``market``."""
         market.open(context.stream("trades"), self.without or ())
         surroundings = surroundings_of(context)
         for count, at_us in enumerate(self.arrival_times(context), 1):
@@ -139,15 +149,20 @@ class _Market:
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
         self._planned: Final = planner_after(context, len(context.workloads)).names
-        """The names with all moves. The holdings here stay under their accounts of the genesis."""
+        """Resolves names after all verbs, including moves. The books below ignore moves: they keep
+        each holding under its account in the genesis."""
         self._traders: Final = _traders(context)
         self._prices_e4: Final = _prices_e4(context)
         self._free: Final[Counter[Holding]] = Counter()
+        """The minor units that each holding may still spend."""
         self._holders: Final[dict[str, list[str]]] = defaultdict(list)
-        """By series: the traders' accounts that have held it."""
+        """For each series, the traders' accounts that have held it."""
         self._known: Final[set[Holding]] = set()
+        """The holdings that ``_holders`` lists already."""
         traders = set(self._traders)
-        self._accounts: Final = {it.id for it in context.genesis.accounts if it.owner in traders}
+        self._accounts: Final = {
+            account.id for account in context.genesis.accounts if account.owner in traders
+        }
         self._credits: Final[list[tuple[int, Holding, int]]] = []
         """A heap of the amounts that are still to arrive, by time."""
         for balance in context.genesis.balances:
@@ -155,6 +170,7 @@ class _Market:
                 self._credit((balance.account, balance.asset), balance.amount)
         for at_us, (account, asset), change in _planned_changes(context):
             holding, party = (account, asset), account.partition("/")[0]
+            # If the party has moved to this account, book the change under its original one.
             if party in traders and account == self._planned.home(party, at_us):
                 with suppress(VerbError):  # It had several accounts, and so doesn't trade.
                     holding = self._names.account(party, asset, "").id, asset
@@ -171,7 +187,7 @@ class _Market:
         return self._planned.owner(account, "")
 
     def after_moves(self, leg: tx.Leg, at_us: int) -> tx.Leg:
-        """A leg between the accounts to which its parties have moved by a time."""
+        """Redirects a leg to the accounts that its parties use at a time, after any moves."""
         source = self._planned.home(self.owner(leg.source), at_us) or leg.source
         target = self._planned.home(self.owner(leg.target), at_us) or leg.target
         return tx.Leg(source, target, leg.amount)
@@ -185,6 +201,7 @@ class _Market:
 
     def draw(self, at_us: int, settles_us: int) -> tuple[tx.Leg, tx.Leg] | None:
         """The delivery and the payment of a trade that both sides can afford, if one is found."""
+        # First credit what has arrived by now.
         while self._credits and self._credits[0][0] < at_us:
             self._credit(*heappop(self._credits)[1:])
         day = self._days.date_at(settles_us)
@@ -194,6 +211,7 @@ class _Market:
             deal = self._try(self._stream.pick(choices), day)
             parties = (self.owner(leg.source) for leg in deal or ())
             if deal and not any(self._is_moving(party, at_us, settles_us) for party in parties):
+                # The payer's side is debited at once, and the receiver credited only at settlement.
                 for leg in deal:
                     asset, amount = leg.amount.asset, leg.amount.amount
                     self._free[leg.source, asset] -= amount
@@ -202,18 +220,21 @@ class _Market:
         return None
 
     def _is_moving(self, party: str, at_us: int, settles_us: int) -> bool:
-        """Whether a party moves during a trade, or just before. A typed move comes unforeseen."""
+        """Whether a party moves during a trade, or just before. A move that a user types after the
+        trade has begun doesn't count, because the plan could not know of it."""
         names = self._planned
         moves = names.moves(party, settles_us)
         known = [move for move in moves if move.at_us <= at_us or not move.is_typed]
         return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
     def _is_alive(self, series: Series, day: datetime.date) -> bool:
+        """Whether a series can still be traded on ``day``; a commodity never matures."""
         if series.metal:
             return True
         return day < min(series.maturity_date, redemption_day(series, self._days.closed))
 
     def _try(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
+        """Draws one random trade, as (delivery, payment); None if it is not possible."""
         stream, names = self._stream, self._names
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
         usual_e4 = self._prices_e4[series.id]
@@ -237,6 +258,7 @@ class _Market:
         except VerbError:  # A party has several accounts, and none of them is the usual one.
             return None
         funds = self._free[payer, cash.asset]
+        # Shrink the trade if it takes more than the drawn percentage of the buyer's cash.
         if cash.amount > (budget := max(0, funds) * percent // 100):
             units = max(1, units * budget // cash.amount)
             cash = cost_of(units)
@@ -253,6 +275,8 @@ def _traders(context: Context) -> list[str]:
     owners = {account.owner for account in genesis.accounts} - context.attackers
     traders = []
     for party in genesis.parties:
+        # An investor may trade if its custodian may: a bank (dealer), or a licensed exchange
+        # (vasp).
         firm = parties.get(party.custodian, party) if party.role == "investor" else party
         may_trade = firm.role == "dealer" or (firm.role == "vasp" and firm.licence == "LICENSED")
         if may_trade and party.verified and party.id in owners:
@@ -285,6 +309,7 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
             if step.is_typed:  # The trades were planned before anybody typed it.
                 continue
             is_certain = step.verb is not None and step.verb.spec.expect_code in (None, OK)
+            # `need` is a debit that the transaction's body doesn't state.
             if step.need:
                 yield step.at_us, (step.need.account, step.need.asset), -step.need.amount
             for holding, change in _changes(transaction.body, series_of):

@@ -1,4 +1,9 @@
-"""``transfers``: cash moves between accounts at a steady rate."""
+"""``transfers``: cash moves between accounts at a steady rate.
+
+The workload draws each transfer's payer, payee and amount from a seeded random stream. Accounts
+come from the genesis, the ledger's initial state. PKR, the Pakistani rupee, is the default
+currency.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +30,8 @@ from scenarios.workload.steady import Steady
 from scenarios.workload.urgency import urgency_problems
 
 _SENDERS = ("dealer", "sbp")
-"""Roles that may always transfer; a VASP may while it is licensed."""
+"""The roles that may always transfer: banks and the central bank. An exchange (``vasp``) may do so
+only while it is licensed."""
 SMALLEST: Final = "1.00 PKR"
 LARGEST: Final = "1000.00 PKR"
 _RESOLUTION: Final = 10**12
@@ -73,7 +79,9 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     def _limits(self, genesis: Genesis) -> tuple[Amount, Amount]:
         """The smallest and the largest amount."""
         home = genesis.currency
-        unit = 10 ** dict(genesis.decimals).get(home, 0)  # a token's amounts are in minor units
+        # The defaults mean 1 and 1,000 of the home currency. A scenario's own token, which
+        # `decimals` lists, is written in minor units, so its defaults are scaled.
+        unit = 10 ** dict(genesis.decimals).get(home, 0)
         low = f"{unit} {home}" if self.smallest == SMALLEST else self.smallest
         high = f"{1000 * unit} {home}" if self.largest == LARGEST else self.largest
         return parse_amount(low), parse_amount(high)
@@ -88,8 +96,16 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
             for party in genesis.parties
             if party.role in _SENDERS or (party.role == "vasp" and party.licence == "LICENSED")
         }
-        funded = {it.account for it in genesis.balances if it.asset == asset and not it.frozen_by}
-        return tuple(a for a in genesis.accounts if a.id in funded and a.owner in senders)
+        funded = {
+            balance.account
+            for balance in genesis.balances
+            if balance.asset == asset and not balance.frozen_by
+        }
+        return tuple(
+            account
+            for account in genesis.accounts
+            if account.id in funded and account.owner in senders
+        )
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("transfers")
@@ -122,8 +138,11 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         )
 
     def ordering(self, context: Context) -> Ordering:
-        """In real days, a backlog drains in the planned order, so that the result doesn't depend
-        on which client reconnects first. Otherwise cash transfers wait for no other step."""
+        """Whether transfers wait for earlier steps ("overlapping"), or for nothing ("none").
+
+        By default, cash transfers wait only if days last a real 24 hours. A backlog then drains in
+        the planned order, so that the result doesn't depend on which client reconnects first.
+        """
         is_ordered = self.ordered
         if is_ordered is None:
             is_ordered = context.meanings.ordered_transfers and context.real_weeks is not None
@@ -185,7 +204,8 @@ def _log_normal_amounts(stream: Stream, low: int, high: int) -> Iterator[int]:
     """Yield amounts from ``low`` to ``high`` whose logarithms are nearly normal.
 
     The mean of three uniform numbers is bell-shaped, and ends three standard deviations from its
-    centre. Unlike those of floats, ``ln`` and ``exp`` of decimals are the same on every platform.
+    centre. Decimals are used because their ``ln`` and ``exp``, unlike a float's, are the same on
+    every platform.
     """
     exact = decimal.Context(prec=19, rounding=decimal.ROUND_HALF_EVEN)
     step = exact.divide(exact.ln(exact.divide(high, low)), 3 * _RESOLUTION)

@@ -1,4 +1,8 @@
-"""The conditions under which a workload can send urgent payments."""
+"""Validates urgent payments, for the workloads ``transfers`` and ``log``.
+
+An urgent payment goes ahead of its payer's ordinary ones in the ledger's queue. It needs that
+queue, and a version of the ledger's rules that knows urgency.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from scenarios.workload.base import Context
 
 
 def urgency_problems(path: str, context: Context, *, has_queue: bool) -> Iterator[ScenarioError]:
-    """Yield the reasons why the payments that ``path`` marks can't be urgent."""
+    """Yield the reasons why payments can't be urgent, as errors at the scenario field ``path``."""
     if not has_queue:
         yield ScenarioError(path, "only queued payments can be urgent: set queue = true")
     if not context.genesis.rules.urgent_payments:

@@ -1,4 +1,8 @@
-"""Finds the halts of the network that a change removed, added, shortened or lengthened."""
+"""Finds the halts of the network that a change removed, added, shortened or lengthened.
+
+Two runs are compared: one *before* and one *after* a change of settings. An *outage* is a time in
+which a run's network served no requests. Outages of the two runs that overlap count as one *halt*.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,9 @@ class Halt(msgspec.Struct, frozen=True, kw_only=True):
     before_us: int
     after_us: int
     before_at_least: bool
+    """Whether ``before_us`` is only a lower bound, because an outage lasted to the run's end."""
     after_at_least: bool
+    """Whether ``after_us`` is only a lower bound."""
 
 
 def changed_halts(before: Sequence[Outage], after: Sequence[Outage]) -> tuple[Halt, ...]:
@@ -47,6 +53,7 @@ def changed_halts(before: Sequence[Outage], after: Sequence[Outage]) -> tuple[Ha
 def _overlapping(
     before: Sequence[Outage], after: Sequence[Outage]
 ) -> list[tuple[list[Outage], list[Outage]]]:
+    """Groups the outages that overlap in time, as (outages before, outages after)."""
     outages = [(0, outage) for outage in before] + [(1, outage) for outage in after]
     groups: list[tuple[list[Outage], list[Outage]]] = []
     until_us = 0
@@ -59,7 +66,8 @@ def _overlapping(
 
 
 def halt_sentences(halts: Sequence[Halt], clock: Clock) -> Iterator[str]:
-    """Yields a sentence for each kind of change, without its full stop."""
+    """Yields a sentence without a full stop for each kind of change, such as "The change removed
+    the halt of 5 min at 10:00"."""
     by_verb: dict[str, list[str]] = {}
     for halt in halts:
         start = clock.at(halt.from_us)

@@ -1,4 +1,9 @@
-"""Says what failed or was late in each compared run, and whether a change helped."""
+"""Says what failed or was late in each compared run, and whether a change of settings helped.
+
+A run's *harm* is the value that stayed unsettled or settled late, with its delay, for each asset.
+Its *baseline* is the same run without faults. A settlement is *blocked* if an authority's order,
+such as a freeze, rightly stopped it; it *escaped* if a fault let it get past that order.
+"""
 
 from __future__ import annotations
 
@@ -26,18 +31,19 @@ from nodes.ledger.values.codes import E_FROZEN
 from scenarios.tables.metrics import ESCAPED
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
+"""The outcomes of a settlement that count as harm; "open" means still waiting at the end."""
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of new settings. Each pair has the run before it, and the run after it."""
 
     judgement: Judgement
-    """The ``verdict``, with the figures that ``improved`` and ``worsened``."""
+    """Whether the change helped, with the figures that improved and those that worsened."""
     harm: tuple[Harm, Harm]
     """Each run's total harm, in minor units. It includes the harm that also occurs without
     faults."""
     without_faults: tuple[Harm, Harm]
-    """The same for the runs without faults."""
+    """The total harm of each run's baseline."""
     halts: tuple[Halt, ...]
     """The outages of the network whose length changed."""
 
@@ -65,27 +71,38 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
 
 
 def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
-    """The runs' total harm by one rule. Releases up to 0.11.0 recorded none without the blocked
-    rows, so the same freeze would look like a gain in a later run."""
+    """Each run's total harm, counted by a rule that all the runs support.
+
+    ``unblocked`` is the harm without blocked settlements. Releases up to 0.11.0 didn't record it,
+    so it is dropped from all runs if one lacks it. Otherwise the same freeze would look like a
+    gain.
+    """
     for money in runs:
         # Before 0.11.0, only the code of a refusal shows an order.
-        has_orders = any(each.order or each.code == E_FROZEN for each in money.setbacks or ())
+        has_orders = any(
+            setback.order or setback.code == E_FROZEN for setback in money.setbacks or ()
+        )
         if has_orders and not any(harm.unblocked for harm in money.total_harm):
             return [[replace(harm, unblocked=UNSET) for harm in run.total_harm] for run in runs]
     return [money.total_harm for money in runs]
 
 
 def _is_sound(run: RunSummary) -> bool:
-    """Whether a run reached its end on a ledger that can be trusted. A halt for good violates
-    liveness, but that is the very harm which a remedy is to remove."""
+    """Whether a run reached its end on a ledger that can be trusted.
+
+    A violation of liveness doesn't count: a lasting halt is the very harm that a change should
+    remove.
+    """
     return not run.is_cut_short and "safety" not in outcome_of(run).violated
 
 
 def _knows_halts(run: RunSummary) -> bool:
+    """Whether the run recorded, without gaps, when its network was serving."""
     return _is_sound(run) and bool(run.service.periods) and not run.service.unknown_us
 
 
 def _total_harm(run: RunSummary) -> Harm:
+    """A run's harm; empty if it is unknown. For old runs, it is derived from their totals."""
     if not (_is_sound(run) and run.money.totals):
         return ()
     return run.money.total_harm or recorded_harm(run.money)
@@ -117,10 +134,11 @@ def money_result(
         if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
             show = _amounts(summaries)
             clauses = [*remedy_wording.clauses(judgement, show), *_other_business(effect, show)]
+    # Say once what all runs share. Otherwise add to the verdict what was blocked in each run.
     has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
     if not any(breaches) and (clauses or not has_debt):
         clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
-    elif all(own == breaches[0] for own in breaches) and len(set(map(_harm, summaries))) == 1:
+    elif all(breach == breaches[0] for breach in breaches) and len(set(map(_harm, summaries))) == 1:
         clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
     elif clauses:
         for name, run in zip(names, summaries, strict=True):
@@ -132,11 +150,13 @@ def money_result(
 
 
 def _breaches(run: RunSummary) -> dict[str, object]:
+    """The failed, late and open totals of each asset that has any."""
     parts = {line.asset: list(map(line.part, HARMS)) for line in run.money.totals}
-    return {asset: own for asset, own in parts.items() if any(own)}
+    return {asset: totals for asset, totals in parts.items() if any(totals)}
 
 
 def _harm(run: RunSummary) -> str:
+    """Describes a run's harm in one line."""
     parts = wording.failed, wording.late, wording.still_open, wording.blocked
     phrases = (phrase(run.money) for phrase in parts)
     harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
@@ -146,7 +166,7 @@ def _harm(run: RunSummary) -> str:
 
 
 def _amounts(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
-    """Formats each asset by a run that has it, and so knows its unit."""
+    """Returns a formatter of amounts, which takes each asset's unit from a run with that asset."""
     knowing = {line.asset: run for run in summaries for line in run.money.totals}
     return lambda minor, asset: rounded(knowing.get(asset, summaries[0]).money, minor, asset)
 

@@ -1,16 +1,18 @@
 """``market``: random transactions of every kind, some of which narrowly break a rule.
 
-``features`` lists the generators. Each writes its steps through a ``cycle.Cycle`` into the rounds
-of a ``plan.Plan``, and ``near_misses`` varies them. Planning executes no transaction and predicts
-no receipt: the checks of the run judge what the ledger does.
+This workload is a fuzzer for the ledger. ``features`` lists its generators, one for each kind of
+deal, such as auctions. Each writes its transactions through a cursor (``cycle.Cycle``) into the
+rounds of a ``plan.Plan``. Planning executes nothing and predicts no result: the checks of the run
+judge what the ledger does.
 
-A *trader* is a verified dealer, licensed exchange or investor with an account, and a *custodian* is
-a dealer or an exchange with one. Series, accounts, clients and cash are created as needed.
+A *trader* is a verified dealer (a bank), licensed exchange or investor with an account, and a
+*custodian* is a dealer or an exchange with one. Series, accounts, clients and cash are created as
+needed.
 
 The workload also sends *near misses*, which the ledger must refuse: a valid transaction with one
-thing wrong, such as its sender, its amount or its time. Their refusals are not reported.
-``validators`` and ``accusations`` send only invalid updates and evidence; valid ones come from
-membership faults and the ``evidence`` workload.
+thing wrong, such as its sender, its amount or its time. Their refusals are not reported. The
+generators ``validators`` and ``accusations`` send only invalid updates and evidence; valid ones
+come from membership faults and the ``evidence`` workload.
 """
 
 from __future__ import annotations
@@ -67,7 +69,8 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
             yield from (draft.submission(plan.time_us(number), context) for draft in drafts)
 
     def rules_needed(self) -> int:
-        # Files that name "limits" keep the version, and so the chain id, that they were run with.
+        # The feature "limits" doesn't raise the version. Files that name it thus keep the
+        # version, and so the chain id, that they were run with.
         if whole(self.features) and {"halts", "shortfalls"}.intersection(self.features):
             return max(RuleSet.halts.since, RuleSet.vault_reports.since)
         return super().rules_needed()
@@ -109,9 +112,10 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 def participants_of(context: Context) -> Participants:
     """The parties that the workload may use: all except attackers and senders of evidence."""
     others = context.workloads
-    desks = {other.from_ for other in others if isinstance(other, EvidenceDesk)}
+    accusers = {other.from_ for other in others if isinstance(other, EvidenceDesk)}
+    # A party that signs in a script must keep its key. A second market leaves all keys alone.
     scripts = [other for other in others if isinstance(other, Script) and whole(other)]
     signers = {id_ for s in scripts for step in s.steps for id_ in (step.from_, *step.cosigners)}
     if any(isinstance(other, Market) for other in others[: context.index]):
         signers = {party.id for party in context.genesis.parties}
-    return Participants(context.genesis, context.attackers | desks, signers)
+    return Participants(context.genesis, context.attackers | accusers, signers)

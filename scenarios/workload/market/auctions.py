@@ -1,4 +1,12 @@
-"""The life cycle of an auction: open or sealed bids, cut-off, allotment and settlement."""
+"""Generates random auctions for the ``market`` workload, a fuzzer for the ledger.
+
+An auction goes through open or sealed bids, cut-off, allotment and settlement. ``cycle`` is a
+cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, and ``wrong``
+sometimes plans invalid ones. ``misses()`` decides at random whether to make such a mistake.
+
+``sbp`` is the central bank. Prices and rates with ``_e4`` are in ten-thousandths, so 985_000 is
+98.5. A value that ``pick`` lists twice is twice as likely.
+"""
 
 from __future__ import annotations
 
@@ -54,9 +62,13 @@ def auctions(cycle: Cycle) -> None:
         series = plan.stream.pick(reopened)
     else:
         series = define(
-            cycle, plan.stream.pick(["bond", "bond", *(i for i in TERMS if INSTRUMENTS[i].AUCTION)])
+            cycle,
+            plan.stream.pick(
+                ["bond", "bond", *(name for name in TERMS if INSTRUMENTS[name].AUCTION)]
+            ),
         )
-    if plan.one_in(4):  # a rival takes up backing and limits, or sets the rental rate first
+    # A rival auction may first use up the series' backing asset and limits, or set its coupon.
+    if plan.one_in(4):
         rival = _Auction(cycle.branch(), series)
         rival.take_bids()
         rival.allot()
@@ -84,9 +96,10 @@ class _Auction:
         self._id: Final = plan.name("auction")
         rules = auction_rules(series)
         self._by_rate: Final = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
+        """Whether bids quote a yield or a coupon rate, rather than a price."""
         self._cut_e4 = 0
         if rules.by_yield and plan.genesis.rules.negative_yields:
-            # A stream of its own leaves the other draws of the plan as they are.
+            # A separate random stream leaves the other draws of the plan as they are.
             self._cut_e4 = Stream(0, f"market/yields/{series.isin}/{self._id}").pick(YIELD_CUTS_E4)
         step = pro_rata_step(plan.genesis, series)
         self._unit: Final = (
@@ -105,6 +118,7 @@ class _Auction:
         """The allotments that the auction's winning bids get."""
 
     def take_bids(self) -> None:
+        """Plan the auction's opening and its bids."""
         cycle, plan, series = self._cycle, self._cycle.plan, self._series
         cycle.keep_day(2)
         states_days = plan.allows(RuleSet.settlement_days) and plan.one_in(3)
@@ -124,7 +138,9 @@ class _Auction:
         other = replace(opening, id=plan.name("auction"), closes_at_us=None)
         others = [replace(other, series=item.id) for item in plan.genesis.series]
         cycle.wrong(self._sbp, [other, *plan.stream.sample(others, 1)])
-        if cycle.misses():  # before its issue, or for settlement at or after its maturity
+        # An opening in a random later round may come before the series' issue, or be due for
+        # settlement at or after its maturity.
+        if cycle.misses():
             late = Cycle(
                 plan, plan.stream.between(cycle.round, len(plan.rounds) + cycle.round // 2)
             )
@@ -139,6 +155,7 @@ class _Auction:
         cycle.wait()
 
     def _draw_bids(self) -> None:
+        """Draw the dealers' competitive bids and their clients' non-competitive ones."""
         cycle, plan, participants = self._cycle, self._cycle.plan, self._cycle.plan.participants
         dealers, unfunded = participants.trading("dealer"), []
         for _ in range(plan.stream.between(2, 5)):
@@ -154,11 +171,13 @@ class _Auction:
             if ceiling and client.custodian in [d.id for d in dealers] and plan.one_in(2):
                 for _ in range(plan.pick(1, 1, 1, 2)):  # a second bid voids both
                     self._add_bid(client.custodian, client, plan.pick(unit, ceiling), None)
+        # Give each bidder cash for 120 % of the face value.
         for _, bidder, bid in self._bids:
             if bidder not in unfunded:
                 cycle.fund(bidder.cash, bid.amount * 12 // 10, self._series.currency)
 
     def _ceiling(self) -> int:
+        """The largest amount of a non-competitive bid, that is, a bid without a price."""
         return non_competitive_ceiling(self._cycle.plan.genesis, self._series).of(self._target)
 
     def _add_bid(self, dealer: str, bidder: Trader, amount: int, quote_e4: int | None) -> None:
@@ -175,6 +194,7 @@ class _Auction:
         self._bids.append((dealer, bidder, bid))
 
     def _wrong_bids(self) -> None:
+        """Plan invalid bids. References from 1,000 are not used by the valid ones."""
         dealer, bidder, bid = self._bids[0]
         other, extra = self._cycle.plan.trader(bidder), replace(bid, reference=1_000)
         quote = "rate_e4" if self._by_rate else "price_e4"
@@ -192,6 +212,7 @@ class _Auction:
             lowest_e4 = MIN_YIELD_E4 if self._cut_e4 else 0
             rate_e4 = self._cycle.plan.pick(lowest_e4, MAX_COUPON_E4, MAX_COUPON_E4 + 1)
             self._cycle.add(dealer, replace(extra, reference=1_003, rate_e4=rate_e4))
+        # If the last bid is a client's, also try one above the ceiling for such bids.
         dealer, bidder, bid = self._bids[-1]
         if bidder.id != dealer:
             unit = self._series.denomination
@@ -199,6 +220,7 @@ class _Auction:
             self._cycle.wrong(dealer, [above])
 
     def _take_sealed_bids(self, window_end: int) -> None:
+        """Plan each bid's commitment (a hash), and its disclosure after round ``window_end``."""
         cycle = self._cycle
         reveals = [
             (dealer, tx.BidReveal(**asdict(bid), salt=cycle.plan.stream.bits(128).to_bytes(16)))
@@ -220,6 +242,8 @@ class _Auction:
             cycle.put(dealer, reveal)
 
     def allot(self) -> None:
+        """Plan the close at the clearing price, and the allotment that follows from it."""
+        # A lower rate is a better bid, so rates are negated to rank like prices.
         cycle, plan, sign = self._cycle, self._cycle.plan, -1 if self._by_rate else 1
         offers = [
             Offer(bid.reference, bid.reference, bid.amount, sign * quote)
@@ -253,9 +277,11 @@ class _Auction:
         self._send_allotment(allot(offers, cutoff, amount, step, unit) if closing.amount else {})
 
     def _send_allotment(self, shares: dict[int, int]) -> None:
+        """Plan the allotment. ``shares`` maps the competitive bids' references to amounts."""
         clients = [bidder for dealer, bidder, _ in self._bids if bidder.id != dealer]
         rows = []
         for dealer, bidder, bid in self._bids:
+            # A client's bid is filled completely, unless the client has bid twice.
             is_filled = shares and clients.count(bidder) == 1
             if share := bid.amount if is_filled else shares.get(bid.reference, 0):
                 rows.append(tx.Allotment(dealer, bid.reference, share))
@@ -282,10 +308,10 @@ class _Auction:
 FEATURES: Final = {
     "auctions": Feature(
         auctions,
-        "ASSET_REGISTER SERIES_DEFINE AUCTION_OPEN BID BID_COMMIT BID_REVEAL AUCTION_CLOSE "
+        kinds="ASSET_REGISTER SERIES_DEFINE AUCTION_OPEN BID BID_COMMIT BID_REVEAL AUCTION_CLOSE "
         "AUCTION_ALLOT AUCTION_SETTLE RATE_FIX TAX_RATE_SET",
-        22,
-        (*ISSUER, "a dealer"),
-        4,
+        rounds=22,
+        needs=(*ISSUER, "a dealer"),
+        weight=4,
     )
 }

@@ -1,4 +1,12 @@
-"""The life cycles of tokenised metal: attestation, minting, trading, redemption and shortfalls."""
+"""Generates random deals in tokenised metal for the ``market`` workload, a fuzzer for the ledger.
+
+A vault *attests* the bars that it holds. The ministry (``mof``) and the central bank (``sbp``) may
+then mint tokens up to that weight, which holders trade or redeem for metal.
+
+``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
+any co-signers last, and ``wrong`` sometimes plans invalid ones (*near misses*). ``misses()``
+decides at random whether to make such a mistake.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +49,7 @@ def commodities(cycle: Cycle) -> None:
             cycle.wait()
     cycle.wrong(mof, [replace(minting, amount=minting.amount + 1)], sbp)
     cycle.send(mof, minting, sbp, affects=(holder,))
+    # Invalid attestations: too few bars, duplicate bars, another series, or another vault.
     bars = attestation.bars
     cycle.wrong(vault, [replace(attestation, bars=bars[1:]), replace(attestation, bars=bars * 2)])
     others = [s.id for s in plan.genesis.series if s.metal and s != series]
@@ -63,19 +72,19 @@ def shortfalls(cycle: Cycle) -> None:
     mof, sbp = participants.mof, participants.sbp
     series = _claim_commodity(cycle)
     vault, holder = plan.stream.pick(participants.of_role("vault")), plan.trader()
-    supply, early = plan.stream.between(4, 9), plan.pick(0, 1, 2)
+    supply, redeemed_early = plan.stream.between(4, 9), plan.pick(0, 1, 2)
     _attest(cycle, series, vault, supply)
     minting = tx.CommodityMint(series=series.id, account=holder.securities, amount=supply)
     cycle.send(mof, minting, sbp)
     redemption = tx.CommodityRedeem(series=series.id, account=holder.securities, amount=1)
-    if early:
-        cycle.send(holder.id, replace(redemption, amount=early), vault)
+    if redeemed_early:
+        cycle.send(holder.id, replace(redemption, amount=redeemed_early), vault)
     if plan.one_in(3):
         halt_amid_deals(cycle.branch(), Lot(holder, series, 1))
     # A loss, and then perhaps a top-up, which may itself be too small.
-    totals = [plan.stream.between(early, supply - 1), supply + plan.pick(-1, 0, 2)]
+    totals = [plan.stream.between(redeemed_early, supply - 1), supply + plan.pick(-1, 0, 2)]
     for total in totals[: plan.pick(1, 2, 2)]:
-        _report_count(cycle, series, vault, total, early)
+        _report_count(cycle, series, vault, total, redeemed_early)
         for _ in range(2):  # The first redemption races with the report.
             cycle.add(holder.id, replace(redemption, amount=plan.stream.between(1, 4)), vault)
             cycle.wait()
@@ -84,9 +93,9 @@ def shortfalls(cycle: Cycle) -> None:
 
 
 def _report_count(cycle: Cycle, series: Series, vault: str, total: int, redeemed: int) -> None:
-    """Plan the report of a count by which the stock and all redemptions add up to ``total``.
+    """Plan a vault's report of a count by which its stock and all redemptions add up to ``total``.
 
-    It gets no near miss that the ledger would accept, so the last count is the vault's true stock.
+    No variant that the ledger would accept is sent, so the last count is the vault's true stock.
     """
     plan, counted_us = cycle.plan, cycle.plan.time_us(cycle.round)
     report = tx.VaultReport(series=series.id, amount=total, redeemed=0, counted_us=counted_us)
@@ -94,7 +103,7 @@ def _report_count(cycle: Cycle, series: Series, vault: str, total: int, redeemed
     cycle.add(vault, report)
     if redeemed:
         cycle.add(vault, replace(report, amount=total - redeemed, redeemed=redeemed))
-    if cycle.misses():  # It comes again, when redemptions or a later count have overtaken it.
+    if cycle.misses():  # Repeat the report when redemptions or a later count have overtaken it.
         late = cycle.branch()
         late.wait(plan.pick(1, 2, 5))
         late.add(vault, report)
@@ -102,7 +111,7 @@ def _report_count(cycle: Cycle, series: Series, vault: str, total: int, redeemed
 
 
 def _claim_commodity(cycle: Cycle) -> Series:
-    """Reserve a commodity of the genesis that no other life cycle uses, or plan a new one."""
+    """Reserve a commodity of the genesis that no other deal uses, or plan a new one."""
     plan = cycle.plan
     unused = [s for s in plan.genesis.series if s.metal and s.id not in plan.claimed]
     series = unused[0] if unused and plan.one_in(2) else define(cycle, "commodity")
@@ -133,6 +142,7 @@ def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest)
 
 
 def _fix_price(cycle: Cycle, series: Series) -> None:
+    """Plan the central bank's fixing of today's price of the metal, in ten-thousandths."""
     plan = cycle.plan
     cycle.keep_day()
     price_e4 = plan.stream.between(10**9, 10**10)
@@ -155,16 +165,16 @@ def _attest(cycle: Cycle, series: Series, vault: str, units: int) -> tx.VaultAtt
 FEATURES: Final = {
     "commodities": Feature(
         commodities,
-        "PRICE_FIX VAULT_ATTEST COMMODITY_MINT COMMODITY_REDEEM",
-        14,
-        (*ISSUER, "a vault"),
-        2,
+        kinds="PRICE_FIX VAULT_ATTEST COMMODITY_MINT COMMODITY_REDEEM",
+        rounds=14,
+        needs=(*ISSUER, "a vault"),
+        weight=2,
     ),
     "shortfalls": Feature(
         shortfalls,
-        "VAULT_REPORT",
-        14,
-        (*ISSUER, "a vault"),
+        kinds="VAULT_REPORT",
+        rounds=14,
+        needs=(*ISSUER, "a vault"),
         weight=2,
         since=RuleSet.vault_reports.since,
     ),

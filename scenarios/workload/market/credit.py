@@ -1,4 +1,12 @@
-"""The life cycle of intraday credit: draws, events that meet a pledge, and repayments in parts."""
+"""Generates random intraday credit for the ``market`` workload, a fuzzer for the ledger.
+
+A bank (``dealer``) pledges securities to the central bank (``sbp``), draws cash against them, and
+repays in parts. Meanwhile the pledge is revalued, sold or frozen. A ``Lot`` is an amount of one
+series in a trader's account, and ``_e4`` marks ten-thousandths.
+
+``cycle`` is a cursor in the plan's rounds: ``add`` and ``put`` plan a transaction, and ``wrong``
+sometimes plans invalid ones. A value that ``pick`` lists twice is twice as likely.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +41,11 @@ def credit(cycle: Cycle) -> None:
 
 
 def pledge_over_payment(cycle: Cycle, series: Series, lots: list[Lot], day: int) -> None:
-    """Plan credit against a series that pays on business day ``day``, if a bank holds any of it:
-    one of ``lots``, or an opening holding."""
+    """Plan credit against a series that pays a coupon or matures on business day ``day``.
+
+    The collateral is one of ``lots`` or an opening holding. Nothing is planned if no bank holds
+    any.
+    """
     plan = cycle.plan
     for bank in plan.participants.trading("dealer"):
         lots = lots + _holdings(plan, bank)
@@ -87,6 +98,8 @@ class _Loan:
         cycle.wait()
 
     def _set_terms(self, series: Series, haircut_e4: int) -> None:
+        """Plan the central bank's valuation of a series as collateral, with a haircut in
+        percent."""
         plan = self._plan
         value_e4 = plan.pick(HUNDRED_E4, plan.stream.between(800_000, 1_200_000))
         terms = tx.CollateralSet(series=series.id, value_e4=value_e4, haircut_e4=haircut_e4)
@@ -98,6 +111,7 @@ class _Loan:
         self._unit_values[series.id] = series.denomination * rate // HUNDRED_E4**2
 
     def _drawing(self, lot: Lot) -> tx.CreditDraw:
+        """A request for credit against all that the bank holds of the lot's series."""
         return tx.CreditDraw(
             cash_account=self._cash, securities_account=self._bank.securities, series=lot.series.id
         )
@@ -108,6 +122,7 @@ class _Loan:
         for lot in self._lots:
             unit = lot.series.denomination
             body = self._drawing(lot)
+            # `face` is the amount to pledge (None: all), and `keep` the amount to leave free.
             wrong = [
                 replace(body, face=unit + 1),
                 replace(body, face=lot.amount + unit),
@@ -157,23 +172,29 @@ class _Loan:
         self._cycle.wait()
 
     def repay_part(self) -> None:
-        """Repay about the value of one denomination, or all but that, to meet the rounding."""
+        """Repay about the value of one or two denominations, which tests the ledger's rounding."""
         plan = self._plan
         value = self._unit_values[plan.stream.pick(self._lots).series.id]
         cash = tx.Money(self._repayment.currency, max(1, value + plan.pick(-1, 0, 1, value)))
-        wishes = []
+        # The bank may name the collateral that it wants back first.
+        releases = []
         for lot in plan.stream.sample(self._lots, plan.pick(0, 1, 2)):
             unit = lot.series.denomination
             face = tx.Money(lot.series.id, plan.pick(unit, unit + 1, lot.amount + unit))
-            wishes.append(tx.Release(plan.stream.pick(self._accounts), face))
-        body = replace(self._repayment, first=tuple(wishes))
+            releases.append(tx.Release(plan.stream.pick(self._accounts), face))
+        body = replace(self._repayment, first=tuple(releases))
         others = plan.trader(self._bank, among=plan.participants.trading("dealer")).securities
         wrong = [
             replace(body, amount=replace(cash, amount=min(MAX_AMOUNT, 20 * cash.amount))),
             replace(body, currency=plan.pick(UNKNOWN, *plan.genesis.currencies)),
-            replace(body, amount=cash, first=tuple(tx.Release(others, w.amount) for w in wishes)),
+            replace(
+                body,
+                amount=cash,
+                first=tuple(tx.Release(others, release.amount) for release in releases),
+            ),
         ]
         self._cycle.wrong(self._bank.id, wrong)
+        # Either state the amount, or repay what is possible after some cash is frozen or spent.
         if self._cash == self._bank.cash or plan.one_in(3):
             body = replace(body, amount=cash)
         elif plan.one_in(3):
@@ -186,7 +207,7 @@ class _Loan:
         self._cycle.wait()
 
     def repay_all(self) -> None:
-        """Repay from each account, or leave a debt for the comparison of the final state."""
+        """Repay from each account, or sometimes leave a debt, so that the final checks see one."""
         if self._plan.one_in(3):
             return
         for account in dict.fromkeys((self._cash, self._bank.cash)):
@@ -198,9 +219,9 @@ class _Loan:
 FEATURES: Final = {
     "credit": Feature(
         credit,
-        "COLLATERAL_SET CREDIT_DRAW CREDIT_REPAY",
-        14,
-        (*TRADERS, "a dealer"),
+        kinds="COLLATERAL_SET CREDIT_DRAW CREDIT_REPAY",
+        rounds=14,
+        needs=(*TRADERS, "a dealer"),
         weight=5,
         since=RuleSet.intraday_credit.since,
     )

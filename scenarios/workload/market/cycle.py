@@ -1,4 +1,9 @@
-"""Declares generators of market activity, and the cursor with which they add transactions."""
+"""Declares generators of market activity, and the cursor with which they add transactions.
+
+The ``market`` workload fuzzes the ledger with random deals. Its plan is a list of *rounds*:
+instants at which transactions are sent, several in each business day. A generator plans the life
+cycle of one deal, such as an auction, by moving a ``Cycle`` through the rounds.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +32,7 @@ class Feature(msgspec.Struct, frozen=True):
     """A generator of one kind of market activity, such as auctions, and its prerequisites."""
 
     draw: Callable[[Cycle], None]
+    """Plans one deal, beginning at the cursor's round."""
     kinds: str
     """The transaction types that the generator sends, separated by spaces."""
     rounds: int
@@ -38,7 +44,8 @@ class Feature(msgspec.Struct, frozen=True):
     succeeds: bool = True
     """False if the ledger must refuse every transaction of this generator."""
     since: int = RULES_V1
-    """The rules version from which it is drawn by default, so older markets keep their draws."""
+    """The first version of the ledger's rules under which the generator is chosen by default.
+    Scenarios with older rules thus keep their random plans."""
 
 
 class Cycle:
@@ -47,6 +54,7 @@ class Cycle:
 
     def __init__(self, plan: Plan, round_: int) -> None:
         self.plan: Final = plan
+        # Start at `round_`, or at the next round in which the ledger is not paused.
         self.round = round_ - 1
         self.wait()
 
@@ -76,6 +84,7 @@ class Cycle:
     def keep_day(self, rounds: int = 1) -> None:
         """Advance until the next ``rounds`` rounds lie within one open business day."""
         assert rounds < ROUNDS_PER_DAY
+        # The first round of a day is the one that opens it, so it doesn't count as open.
         while any(
             round_ % ROUNDS_PER_DAY == 0 or round_ in self.plan.paused
             for round_ in range(self.round, self.round + rounds)
@@ -103,6 +112,7 @@ class Cycle:
         """Add a transaction and advance a round. At random, also send it altered, early, twice, or
         while one of the traders in ``affects`` is restricted."""
         plan, draft = self.plan, Draft(sender, body, cosigners)
+        # If a pause has just ended, also try the transaction during that pause.
         if self.round - 2 in plan.paused and self.round - 1 in plan.paused and self.misses():
             plan.add(self.round - 2, draft)
         steps = [draft]
@@ -112,6 +122,8 @@ class Cycle:
                     plan.add(self.round - 2, draft)
                 case "repeated":
                     steps = [draft, draft]
+                # A freeze, bar or suspension comes first. The transaction is sent while it is in
+                # force, and again after it is lifted.
                 case "restricted" | "variant" if affects and plan.one_in(3):
                     impose, lift = obstacle(plan, plan.stream.pick(affects))
                     steps = [impose, draft, lift, draft]
@@ -123,6 +135,7 @@ class Cycle:
 
     def wrong(self, sender: str, bodies: Sequence[tx.AnyBody], *cosigners: str) -> bool:
         """Add a random subset of the faulty ``bodies`` to this round; True if any was added."""
+        # Of several bodies, each is chosen only half as often as a single one would be.
         chosen = [
             body for body in bodies if self.misses() and self.plan.one_in(min(2, len(bodies)))
         ]
@@ -146,6 +159,7 @@ class Cycle:
         if participants.unspent.get(key, 0) >= minor:
             participants.unspent[key] -= minor
             return False
+        # `sbp` is the central bank.
         self.add(participants.sbp, tx.CashMint(account=account, amount=tx.Money(currency, minor)))
         return True
 

@@ -1,4 +1,9 @@
-"""Draws the deals of a ``market`` workload into its plan."""
+"""Chooses the random deals of a ``market`` workload, and adds their transactions to its plan.
+
+The workload is a fuzzer for the ledger. A *feature* is a kind of deal, such as auctions, and a
+*cycle* is one deal from start to finish. The plan is a list of *rounds*, the instants at which
+transactions are sent.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,8 @@ from scenarios.workload.market.plan import Plan
 
 
 def draw_deals(plan: Plan, features: Sequence[str], cycles: int, *, opens_days: bool) -> None:
-    """Add ``cycles`` deals to a plan; without ``features``, of a random half of the kinds."""
+    """Add ``cycles`` deals of the kinds in ``features``; if that is empty, of a random half of
+    all."""
     names = _drawn_features(plan, features, cycles)
     if "holidays" in names:  # the dates of all other steps depend on them
         _draw(plan, "holidays")
@@ -21,11 +27,12 @@ def draw_deals(plan: Plan, features: Sequence[str], cycles: int, *, opens_days: 
     for name in names:
         if name != "holidays":
             _draw(plan, name)
+    # Finally, give some transactions idempotency keys or advance approvals.
     add_envelopes(plan)
 
 
 def _drawn_features(plan: Plan, features: Sequence[str], cycles: int) -> list[str]:
-    """Choose at random the kind of each transaction sequence, sorted in planning order."""
+    """Choose the feature of each deal at random, by weight; sorted in the order of ``FEATURES``."""
     names = [
         name
         for name in features or default_features(plan.context)
@@ -39,7 +46,7 @@ def _drawn_features(plan: Plan, features: Sequence[str], cycles: int) -> list[st
 
 
 def default_features(context: Context) -> list[str]:
-    """The kinds of activity that the rules of the genesis know."""
+    """The names of the features that exist under the scenario's version of the ledger's rules."""
     version = context.genesis.rules_version
     return [name for name, feature in FEATURES.items() if feature.since <= version]
 

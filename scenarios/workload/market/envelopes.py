@@ -1,4 +1,9 @@
-"""Adds idempotency keys and advance approvals to planned transactions, and tries to reuse them."""
+"""Adds idempotency keys and advance approvals to planned transactions, and tries to reuse them.
+
+This is the last stage in planning the ``market`` workload, a fuzzer for the ledger. Both fields
+belong to a transaction's *envelope*, the part around its body. The key is called ``reference``. An
+approval is a co-signature that is given in advance, and is valid only once.
+"""
 
 from __future__ import annotations
 
@@ -12,38 +17,45 @@ from scenarios.workload.market.plan import Draft, Plan
 def add_envelopes(plan: Plan) -> None:
     """Give some planned transactions an idempotency key, or approvals in place of co-signatures.
 
-    Rules version 1 refuses both, so there the plain transaction follows.
+    Version 1 of the ledger's rules refuses both, so under it the plain transaction is sent as well.
     """
     planned = [list(drafts) for drafts in plan.rounds]
     for round_, drafts in enumerate(planned):
+        # Rebuild the round. Repeats that earlier rounds added to it are put back unchanged.
         repeats, plan.rounds[round_] = plan.rounds[round_][len(drafts) :], []
         for draft in drafts:
-            dressed = _with_reference(plan, round_, _with_approvals(plan, round_, draft))
-            plan.add(round_, dressed)
-            if dressed is not draft and not plan.genesis.rules.envelope_fields:
+            extended = _with_reference(plan, round_, _with_approvals(plan, round_, draft))
+            plan.add(round_, extended)
+            if extended is not draft and not plan.genesis.rules.envelope_fields:
                 plan.add(round_, draft)
         plan.rounds[round_] += repeats
 
 
 def _with_approvals(plan: Plan, round_: int, draft: Draft) -> Draft:
+    """Sometimes replace co-signatures by approvals, and plan attempts to misuse those."""
     if not draft.cosigners or not plan.one_in(4):
         return draft
     count = plan.stream.between(1, len(draft.cosigners))
     terms = Approving(by=draft.cosigners[:count], nonce=plan.stream.bits(60))
-    kept = draft.cosigners[count:]
+    remaining = draft.cosigners[count:]
     if _misses(plan, draft):  # just expired, or valid only for a punctual block
         late = replace(terms, deadline=max(0, plan.time_us(round_) - plan.pick(0, 1)))
-        plan.add(round_, replace(draft, cosigners=kept, approving=late))
-    draft = replace(draft, cosigners=plan.pick(kept, kept, draft.cosigners), approving=terms)
-    if _misses(plan, draft):
+        plan.add(round_, replace(draft, cosigners=remaining, approving=late))
+    draft = replace(
+        draft, cosigners=plan.pick(remaining, remaining, draft.cosigners), approving=terms
+    )
+    if _misses(plan, draft):  # a second use of the same approvals
         plan.add(round_ + plan.pick(1, 1, 4), draft)
     return draft
 
 
 def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
+    """Sometimes add an idempotency key, and plan a later transaction with the same key."""
     if not plan.one_in(12):
         return draft
     draft = replace(draft, reference=plan.name("reference"))
+    # Two draws make this mistake more likely. The key returns on the same transaction, on one with
+    # another expiry, on an unrelated one, or on one of the central bank (`sbp`).
     if _misses(plan, draft) or _misses(plan, draft):
         other = tx.DvpCancel(id=draft.reference)
         plan.add(

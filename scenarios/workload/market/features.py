@@ -1,8 +1,11 @@
-"""The registry of life-cycle generators, and the transaction kinds that each one sends.
+"""The registry of the generators with which the ``market`` workload fuzzes the ledger.
 
-To generate a new kind of transaction, send it from a life cycle and list it in the ``FEATURES`` of
-that module. It then gets the variations of ``near_misses`` too. A new instrument needs an entry in
-``terms.TERMS``.
+A *feature* is a generator of one kind of deal, such as auctions, with the transaction types that it
+sends and the parties that it needs in the genesis (the ledger's initial state).
+
+To generate a new type of transaction, send it from a generator and list it in the ``FEATURES`` of
+that module. ``near_misses`` then makes invalid variants of it too. A new instrument needs an entry
+in ``terms.TERMS``.
 """
 
 from __future__ import annotations
@@ -46,7 +49,11 @@ NEEDS: Final[dict[str, Callable[[Participants], object]]] = {
     "a second currency": lambda p: p.has_second_currency,
     "a ministry or licensor": lambda p: p.mof or p.pvara,
 }
-"""Conditions on genesis. Traders, dealers, custodians and the ministry must have an account."""
+"""The conditions on the genesis that a feature can need, each with its test.
+
+Traders, dealers, custodians and the ministry must have an account. The roles ``mof``, ``pvara`` and
+``secp`` are the ministry of finance, the licensor of exchanges and the registrar of companies.
+"""
 
 FEATURES: Final[dict[str, Feature]] = {
     "holidays": governance.FEATURES["holidays"],
@@ -64,8 +71,8 @@ FEATURES: Final[dict[str, Feature]] = {
     **parties.FEATURES,
     **governance.FEATURES,
 }
-"""The features by name. Cycles are planned in this order: holidays and a pause first, as others
-avoid them."""
+"""The features by name. Deals are planned in this order: holidays and a pause come first, because
+the other deals must avoid them."""
 
 _HOLDING: Final = "a holding of a series"
 _SKIPPED_WITHOUT: Final = {
@@ -79,21 +86,23 @@ _SKIPPED_WITHOUT: Final = {
 
 
 def open_days(plan: Plan) -> None:
-    """Open each business day, and fix its exchange rate in the next round."""
+    """Plan that the central bank opens each business day, and then fixes its exchange rates."""
     sbp = plan.participants.sbp
     for day in range(plan.days):
         cycle = Cycle(plan, day * ROUNDS_PER_DAY)
         cycle.put(sbp, tx.DayOpen(date=cycle.today))
+        # The dollar costs 270 to 290 in the home currency; rates are in ten-thousandths.
         fixing = tx.FxFixing(date=cycle.today, rate_e4=plan.stream.between(2_700_000, 2_900_000))
         if cycle.misses() and plan.one_in(3):  # it races with the opening, and may be lost
             cycle.add(sbp, fixing)
-        elif not (cycle.misses() and plan.one_in(4)):
+        elif not (cycle.misses() and plan.one_in(4)):  # a few days get no fixing at all
             cycle.wait()
             cycle.put(sbp, fixing)
             for currency in plan.genesis.currencies:
                 if currency not in (plan.genesis.currency, USD):
                     rate_e4 = plan.stream.between(3_000, 1_600_000)
                     cycle.put(sbp, replace(fixing, rate_e4=rate_e4, currency=currency))
+            # Sometimes fix the rate a second time, or for an unknown currency.
             if plan.one_in(4):
                 cycle.wrong(
                     sbp,

@@ -1,7 +1,12 @@
-"""Holidays and upgrades of the rules; validator updates and evidence that the ledger must refuse.
+"""Generates governance transactions for the ``market`` workload, a fuzzer for the ledger.
 
-Valid updates come from membership faults, which hold the validators' new keys and count against the
-fault budget. The ``evidence`` workload sends real proofs.
+It plans holidays and upgrades of the ledger's rules, and also validator updates and evidence that
+the ledger must refuse. Valid updates come from membership faults, which hold the validators' new
+keys and count against the tolerated faults. The ``evidence`` workload sends real proofs.
+
+``cycle`` is a cursor in the plan's rounds: ``add`` and ``put`` plan a transaction, with any
+co-signers last, and ``wrong`` sometimes plans invalid ones. ``sbp`` is the central bank, and
+``mof`` the ministry of finance.
 """
 
 from __future__ import annotations
@@ -32,7 +37,10 @@ def holidays(cycle: Cycle) -> None:
     """
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     cycle.keep_day(2)
-    dated = [it for it in plan.context.workloads if not isinstance(it, Transfers | EvidenceDesk)]
+    # The workloads that depend on dates. If there is only one, it is this market.
+    dated = [
+        load for load in plan.context.workloads if not isinstance(load, Transfers | EvidenceDesk)
+    ]
     if plan.genesis.rules.added_holidays and len(dated) == 1 and not plan.context.real_weeks:
         day = plan.close(cycle.day + plan.pick(1, 1, 2, 3))
     else:
@@ -40,6 +48,7 @@ def holidays(cycle: Cycle) -> None:
     body = tx.HolidaysAdd(dates=(day, day + timedelta(days=plan.pick(0, 366))))
     cycle.add(sbp, body)
     cycle.wait()
+    # Doubtful lists of dates: today, a past day, the last possible day, a repeat, and none.
     wrong = [(cycle.today,), (day, plan.date_of(0) - timedelta(days=7)), (date.max,), (day,), ()]
     cycle.wrong(sbp, [tx.HolidaysAdd(dates=dates) for dates in wrong])
     cycle.wrong(plan.participants.mof or sbp, [tx.HolidaysAdd(dates=(day + timedelta(days=700),))])
@@ -54,7 +63,8 @@ def upgrades(cycle: Cycle) -> None:
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
         *others, proposer = members
-        highest = max(RULES_V5, plan.genesis.rules_version)  # released scenarios keep their draws
+        # Version 5 stays the usual limit, so that released scenarios keep their random plans.
+        highest = max(RULES_V5, plan.genesis.rules_version)
         body = tx.RulesUpgrade(version=plan.stream.between(RULES_V2, highest))
         cycle.wrong_first(proposer, [body], *others[:1])
         cycle.wrong_first(proposer, [replace(body, version=UNKNOWN_RULES)], *others)
@@ -82,6 +92,8 @@ def validators(cycle: Cycle) -> None:
     ]
     for body in plan.stream.sample(invalid, 2):
         cycle.add(proposer, body, *others)
+    # A valid removal fails too: with too few signatures, those of non-validators, or an outsider as
+    # its sender.
     removal = tx.ValidatorUpdate(change="remove", validator=seat.id)
     strangers = [t.id for t in plan.participants.traders if t.id not in plan.genesis.committee]
     cycle.add(proposer, removal, *plan.pick(others[:1], strangers[: len(others)]))
@@ -93,6 +105,7 @@ def accusations(cycle: Cycle) -> None:
     """Plan invalid evidence against a validator: unreadable, unsigned or of an unknown epoch."""
     plan = cycle.plan
     accused = plan.stream.pick(plan.genesis.validators).id
+    # A checkpoint with a blank digest and a blank signature.
     first = Checkpoint(plan.genesis.hash, plan.pick(0, 0, 1_000), accused, 1, bytes(32), bytes(64))
     second = plan.pick(first, replace(first, digest=bytes(31) + b"\1"))
     proof = encode(Misbehaviour("conflicting-checkpoint", accused, first, second))
@@ -101,8 +114,8 @@ def accusations(cycle: Cycle) -> None:
 
 
 FEATURES: Final = {
-    "holidays": Feature(holidays, "HOLIDAYS_ADD", 12),
-    "validators": Feature(validators, "VALIDATOR_UPDATE", 1, succeeds=False),
-    "upgrades": Feature(upgrades, "RULES_UPGRADE", 2),
-    "accusations": Feature(accusations, "EVIDENCE", 1, succeeds=False),
+    "holidays": Feature(holidays, "HOLIDAYS_ADD", rounds=12),
+    "validators": Feature(validators, "VALIDATOR_UPDATE", rounds=1, succeeds=False),
+    "upgrades": Feature(upgrades, "RULES_UPGRADE", rounds=2),
+    "accusations": Feature(accusations, "EVIDENCE", rounds=1, succeeds=False),
 }

@@ -1,4 +1,10 @@
-"""The life cycle of a halt: deals in a series that begin before the halt, and during it."""
+"""Generates random halts of trading for the ``market`` workload, a fuzzer for the ledger.
+
+Two authorities halt one series (a bond or a commodity) while deals in it are under way. A ``Lot``
+is an amount of a series in a trader's account. ``cycle`` is a cursor in the plan's rounds: ``send``
+plans a transaction, ``wrong`` sometimes plans invalid ones, and ``branch`` starts a parallel
+cursor.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +33,7 @@ def halts(cycle: Cycle) -> None:
 def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
     """Plan deals in ``lot``, a halt that interrupts them, more deals, and mostly a resumption."""
     plan, series = cycle.plan, lot.series.id
+    # The central bank, the ministry of finance and the licensor, as far as they exist.
     authorities = [id_ for id_ in map(plan.participants.first, ("sbp", "mof", "pvara")) if id_]
     sender, cosigner = plan.stream.sample(authorities, 2)
     halt, resumption = tx.SeriesHalt(series=series), tx.SeriesResume(series=series)
@@ -42,7 +49,7 @@ def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
 
 
 def _begin_deals(cycle: Cycle, lot: Lot) -> None:
-    """Begin two deals of one unit each. A halt stops all of them but the seizure."""
+    """Begin two random deals of one unit each. A halt stops every kind except a seizure."""
     unit = Lot(lot.holder, lot.series, lot.series.denomination)
     for _ in range(2):
         branch = cycle.branch()
@@ -64,6 +71,11 @@ def _begin_deals(cycle: Cycle, lot: Lot) -> None:
 
 FEATURES: Final = {
     "halts": Feature(
-        halts, "SERIES_HALT SERIES_RESUME", 14, ISSUER, weight=2, since=RuleSet.halts.since
+        halts,
+        "SERIES_HALT SERIES_RESUME",
+        rounds=14,
+        needs=ISSUER,
+        weight=2,
+        since=RuleSet.halts.since,
     )
 }

@@ -1,4 +1,12 @@
-"""The life cycle of limits on holders: deals and orders while the limits are set and changed."""
+"""Generates random limits on a series' holders for the ``market`` workload, a ledger fuzzer.
+
+The ministry (``mof``) and the central bank (``sbp``) can limit the share held abroad, one holder's
+share, the number of investors, and how soon a buyer may resell. Deals then run into these limits.
+Shares with ``_e4`` are in ten-thousandths of a percent.
+
+A ``Lot`` is an amount of a series in a trader's account. ``cycle`` is a cursor in the plan's
+rounds: ``add`` and ``send`` plan a transaction, and ``wrong`` sometimes plans invalid ones.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +56,7 @@ def limits(cycle: Cycle) -> None:
 def _restrict(cycle: Cycle, series: Series) -> None:
     """Set some limits, and perhaps lift others."""
     plan, participants = cycle.plan, cycle.plan.participants
+    # A limit is lifted by setting it to None.
     lifted = dict.fromkeys(plan.stream.sample(tuple(LIMITS), plan.pick(0, 0, 1, len(LIMITS))))
     drawn = {} if len(lifted) == len(LIMITS) else draw_limits(plan)
     body = tx.SeriesRestrict(series=series.id, **(lifted | drawn))
@@ -62,7 +71,7 @@ def _restrict(cycle: Cycle, series: Series) -> None:
 
 
 def _buyer(plan: Plan, seller: Trader) -> Trader:
-    """Mostly an investor, because three of the limits spare all other parties."""
+    """Draws a buyer: mostly an investor, because three of the limits apply only to investors."""
     investors = () if plan.one_in(4) else plan.participants.trading("investor")
     return plan.trader(seller, among=investors)
 
@@ -112,6 +121,7 @@ def _tender(cycle: Cycle, lot: Lot) -> None:
 
 
 def _seize(cycle: Cycle, lot: Lot) -> None:
+    """Plan a forced transfer of one unit, from the holder or from a possible buyer."""
     source = cycle.plan.pick(lot.holder, _buyer(cycle.plan, lot.holder)).securities
     unit = tx.Money(lot.series.id, lot.series.denomination)
     seize(cycle, source, unit, cycle.plan.name("order"))
@@ -119,6 +129,11 @@ def _seize(cycle: Cycle, lot: Lot) -> None:
 
 FEATURES: Final = {
     "limits": Feature(
-        limits, "SERIES_RESTRICT", 16, ISSUER, weight=4, since=RuleSet.holder_limits.since
+        limits,
+        "SERIES_RESTRICT",
+        rounds=16,
+        needs=ISSUER,
+        weight=4,
+        since=RuleSet.holder_limits.since,
     )
 }

@@ -1,8 +1,12 @@
 """Near misses: variants of a valid transaction with one thing wrong, for any kind of transaction.
 
-A variation returns None if it doesn't apply. The ledger may accept a variant, such as a payment of
-one paisa more. No variant is one that the ledger leaves unanswered (E_SIG), because its client
-would wait for ever.
+The ``market`` workload uses them to fuzz the ledger. A ``Draft`` is a planned transaction with its
+signers. A *variation* alters a draft, or returns None if it doesn't apply. An *obstacle* leaves the
+draft alone, but restricts one of its traders. The restrictions come from the central bank (``sbp``)
+or the licensor of exchanges (``pvara``).
+
+The ledger may accept a variant, such as a payment of one cent more. No variant has a bad signature
+(E_SIG), because the ledger doesn't answer those, and the client would wait for ever.
 """
 
 from __future__ import annotations
@@ -23,13 +27,16 @@ Variation = Callable[[Plan, Draft], Draft | None]
 Obstacle = Callable[[Plan, Trader], tuple[Draft, Draft] | None]
 """Returns the transactions that impose and lift a restriction on a trader."""
 
+# The names of the fields that hold an account, the id of something else, or a leg of a trade.
 _ACCOUNTS: Final = ("source", "target", "account", "cash_account", "securities_account")
 _REFERENCES: Final = ("series", "auction", "party", "subject", "owner", "counterparty")
 _LEGS: Final = ("delivery", "payment")
 _REFER_BY_ID: Final = (tx.DvpAccept, tx.DvpSettle, tx.DvpCancel, tx.DvpMatch, tx.PaymentCancel)
+"""The transactions whose ``id`` refers to an earlier trade or payment."""
 
 
 def _sent_by(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
+    """Gives a draft another sender from ``candidates``; None if there is no other."""
     others = [id_ for id_ in candidates if id_ != draft.sender]
     if not others:
         return None
@@ -39,7 +46,7 @@ def _sent_by(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
 
 
 def _outsiders(plan: Plan) -> list[str]:
-    """The parties that aren't validators; proactive recovery needs an idle validator party."""
+    """The parties that aren't validators. A validator's party must stay free for key renewals."""
     parties = plan.participants.parties.values()
     return [p.id for p in parties if p.role != "validator" and p.id not in plan.genesis.committee]
 
@@ -59,11 +66,11 @@ def affected_party(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: its counterparty, payee, custodian or co-signer sends it."""
     fields = (*_ACCOUNTS, *_REFERENCES)
     named = {getattr(draft.body, name, None) for name in fields}
-    found = list(draft.cosigners)
+    affected = list(draft.cosigners)
     for trader in plan.participants.traders:
         if named & {trader.id, trader.cash, trader.securities}:
-            found += filter(None, (trader.id, trader.custodian))
-    return _sent_by(plan, draft, found)
+            affected += filter(None, (trader.id, trader.custodian))
+    return _sent_by(plan, draft, affected)
 
 
 def wrong_cosigner(plan: Plan, draft: Draft) -> Draft | None:
@@ -82,16 +89,17 @@ def _changed(
 ) -> Draft | None:
     """Apply ``change`` to a random transaction field among ``names``; None if it has none."""
     body = draft.body
+    # In the proposal of a trade, the field may also be inside one of the two legs.
     leg = plan.pick(*_LEGS) if isinstance(body, tx.DvpPropose) and plan.one_in(2) else ""
     part = getattr(body, leg) if leg else body
-    found = [
+    candidates = [
         name
         for name in names
         if isinstance(value := getattr(part, name, None), type_) and value not in ("", OPEN_ENDED)
     ]
-    if not found:
+    if not candidates:
         return None
-    name = plan.stream.pick(found)
+    name = plan.stream.pick(candidates)
     part = replace(part, **{name: change(getattr(part, name))})
     return replace(draft, body=replace(body, **{leg: part}) if leg else part)
 
@@ -243,5 +251,5 @@ OBSTACLES: Final[tuple[Obstacle, ...]] = (frozen, barred, suspended, suspended)
 
 def obstacle(plan: Plan, trader: Trader) -> tuple[Draft, Draft]:
     """The transactions that impose and lift a random restriction on a trader."""
-    found = (draw(plan, trader) for draw in plan.stream.sample(OBSTACLES, len(OBSTACLES)))
-    return next(filter(None, found))
+    obstacles = (draw(plan, trader) for draw in plan.stream.sample(OBSTACLES, len(OBSTACLES)))
+    return next(filter(None, obstacles))

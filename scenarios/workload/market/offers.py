@@ -1,4 +1,13 @@
-"""Generates fixed-price sales and buy-backs, and the issuing of cash tokens."""
+"""Generates fixed-price sales and buy-backs, and the issuing of cash tokens.
+
+These are random deals of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in
+the plan's rounds: ``send`` plans a transaction, with any co-signers last, and ``wrong`` sometimes
+plans invalid ones. ``misses()`` decides at random whether to make such a mistake.
+
+A ``Lot`` is an amount of a series in a trader's account. ``mof`` is the ministry of finance,
+``sbp`` the central bank, and a ``vasp`` an exchange. Prices with ``_e4`` are in ten-thousandths,
+and 10**17 is the largest amount that the ledger takes.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +55,8 @@ def sell(cycle: Cycle, series: Series) -> list[Lot]:
     clients = [t for t in plan.participants.trading("investor") if t.exchange]
     bank = plan.trader(among=plan.participants.trading("dealer"))
     buyers = dict.fromkeys([*plan.stream.sample(clients, 3), bank, plan.trader()])
-    lots = [Lot(it, series, series.denomination * plan.stream.between(1, 5)) for it in buyers]
+    lots = [Lot(buyer, series, series.denomination * plan.stream.between(1, 5)) for buyer in buyers]
+    # Twice the face value covers any price of a bond or bill.
     for lot in lots:
         cycle.fund(
             lot.holder.cash, (METAL_CASH if series.metal else 2) * lot.amount, series.currency
@@ -74,13 +84,15 @@ def buy_back(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
 
 
 def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> None:
+    """Plan an offer's opening, an order for each lot, the close, and the settlement."""
     plan, mof, sbp = cycle.plan, cycle.plan.participants.mof, cycle.plan.participants.sbp
     cycle.keep_day()
     day = cycle.day + plan.pick(1, 2, 2)
     due = plan.date_of(day) - timedelta(plan.pick(0, 0, 0, 1))  # perhaps a closed day
     if not cycle.misses():
         due = max(due, cycle.today + timedelta(1), series.issue_date)
-    # Markets under earlier rules keep their draws.
+    # A direct offer is due on the day of its opening. Under rules without such offers nothing is
+    # drawn, so that older scenarios keep their random plans.
     is_direct = plan.genesis.rules.direct_offers and plan.one_in(2)
     is_direct = is_direct and (not buyback or cycle.misses())
     if is_direct:
@@ -117,6 +129,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
     cycle.send(sbp, replace(closing, cancel=plan.one_in(10)))
     cycle.wrong(sbp, [closing, settling])
     cycle.wait_for_day(day + plan.pick(0, 0, 0, 2))
+    # Settle a few orders one at a time, perhaps try to cancel, and then settle the rest.
     for _ in range(plan.pick(0, 1, 2)):
         cycle.send(sbp, replace(settling, limit=1))
     if plan.one_in(10):
@@ -140,7 +153,7 @@ def _order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
     )
     sender = plan.pick(holder.id, holder.custodian or holder.id)
     too_much = replace(offer.amount, amount=offer.amount.amount + lot.series.denomination)
-    wrong = [replace(order, amount=it) for it in (too_much, cycle.cash(lot.amount))]
+    wrong = [replace(order, amount=amount) for amount in (too_much, cycle.cash(lot.amount))]
     cycle.wrong(sender, [reversed_, *wrong, replace(order, cash_account=plan.trader().cash)])
     cycle.send(sender, order)
     cycle.wrong(sender, [order])
@@ -166,7 +179,7 @@ def tokens(cycle: Cycle) -> None:
     sbp, currency = participants.sbp, plan.stream.pick(plan.genesis.currencies)
     minter, holder = plan.trader(among=participants.trading("dealer", "vasp")), plan.trader()
     amount = tx.Money(currency, plan.stream.between(1, 10**6))
-    supply = sum(it.amount for it in plan.genesis.balances if it.asset == currency)
+    supply = sum(balance.amount for balance in plan.genesis.balances if balance.asset == currency)
     limit = replace(amount, amount=min(10**17, plan.pick(10**17, supply + amount.amount)))
     minting = tx.CashMint(account=holder.cash, amount=amount)
     burning = tx.CashBurn(account=holder.cash, amount=amount)
@@ -176,8 +189,9 @@ def tokens(cycle: Cycle) -> None:
     cycle.wrong(sbp, wrong)
     cycle.send(sbp, grant)
     cycle.send(minter.id, minting, affects=(minter, holder))
-    others = [replace(amount, asset=it) for it in plan.genesis.currencies]
-    cycle.wrong(minter.id, [burning, *(replace(minting, amount=it) for it in others)])
+    others = [replace(amount, asset=asset) for asset in plan.genesis.currencies]
+    cycle.wrong(minter.id, [burning, *(replace(minting, amount=other) for other in others)])
+    # The holder co-signs the burn, unless it is the minter.
     cycle.send(minter.id, burning, *({holder.id} - {minter.id}))
     revocation = tx.MinterRevoke(party=minter.id, currency=currency)
     cycle.send(sbp, revocation)
@@ -188,11 +202,11 @@ def tokens(cycle: Cycle) -> None:
 FEATURES: Final = {
     "subscriptions": Feature(
         subscriptions,
-        "OFFER_OPEN SUBSCRIBE OFFER_CLOSE OFFER_SETTLE",
-        20,
-        (*ISSUER, "a client of an exchange"),
-        3,
+        kinds="OFFER_OPEN SUBSCRIBE OFFER_CLOSE OFFER_SETTLE",
+        rounds=20,
+        needs=(*ISSUER, "a client of an exchange"),
+        weight=3,
     ),
-    "tenders": Feature(tenders, "TENDER", 18, ISSUER, 2),
-    "tokens": Feature(tokens, "MINTER_AUTHORISE MINTER_REVOKE", 8, ("a custodian",)),
+    "tenders": Feature(tenders, "TENDER", rounds=18, needs=ISSUER, weight=2),
+    "tokens": Feature(tokens, "MINTER_AUTHORISE MINTER_REVOKE", rounds=8, needs=("a custodian",)),
 }

@@ -1,4 +1,13 @@
-"""Generates the orders of authorities: freezes, forced transfers, bars and pauses."""
+"""Generates the orders of authorities: freezes, forced transfers, bars and pauses.
+
+These are random deals of the ``market`` workload, a fuzzer for the ledger. The authorities are the
+central bank (``sbp``), the ministry of finance (``mof``) and the licensor of exchanges (``pvara``).
+A *bar* excludes one party from business, and a *pause* stops the whole ledger's business.
+
+``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
+any co-signers last, and ``wrong`` sometimes plans invalid ones. A ``Lot`` is an amount of a series
+in a trader's account.
+"""
 
 from __future__ import annotations
 
@@ -79,22 +88,24 @@ def freezes(cycle: Cycle) -> None:
 
 
 def _freeze_cash(cycle: Cycle) -> None:
+    """Plan a freeze of part of a new account's cash, and attempts to use more than the rest."""
     plan = cycle.plan
-    free, held = (plan.stream.between(1, MAX_PAYMENT) for _ in range(2))
-    owner = funded_account(cycle, plan.trader(), free + held)
-    authority, lifting = freeze(cycle, owner.cash, cycle.cash(held))
+    free, frozen = (plan.stream.between(1, MAX_PAYMENT) for _ in range(2))
+    owner = funded_account(cycle, plan.trader(), free + frozen)
+    authority, lifting = freeze(cycle, owner.cash, cycle.cash(frozen))
     burning = tx.CashBurn(account=owner.cash, amount=cycle.cash(free + 1))
     cycle.wrong(plan.participants.sbp, [burning], owner.id)
     spend(cycle, owner, owner.cash, cycle.cash(free + 1))
     if plan.one_in(2):
-        seize(cycle, owner.cash, cycle.cash(free + plan.pick(1, held, held + 1)), lifting.order)
+        seize(cycle, owner.cash, cycle.cash(free + plan.pick(1, frozen, frozen + 1)), lifting.order)
     unfreeze(cycle, authority, lifting)
-    spend(cycle, owner, owner.cash, cycle.cash(free + held))
+    spend(cycle, owner, owner.cash, cycle.cash(free + frozen))
 
 
 def freeze_lot(cycle: Cycle, lot: Lot) -> None:
     """Plan a freeze or seizure of a holder's securities, perhaps while a trade reserves some."""
     plan, account, unit = cycle.plan, lot.holder.securities, lot.series.denomination
+    # Take over the holder's whole balance, so that no other deal plans with it.
     held = lot.amount + plan.participants.unspent.pop((account, lot.series.id), 0)
     deal = Trade(cycle, lot) if plan.one_in(2) else None
     if deal:
@@ -105,6 +116,7 @@ def freeze_lot(cycle: Cycle, lot: Lot) -> None:
         seize(cycle, account, amount, plan.name("order"))
     else:
         authority, lifting = freeze(cycle, account, amount)
+        # Try to spend one unit more than the freeze leaves.
         spend(cycle, lot.holder, account, tx.Money(lot.series.id, held - amount.amount + unit))
         if plan.one_in(2):
             seize(cycle, account, replace(amount, amount=held), plan.pick(lifting.order, "court"))
@@ -164,8 +176,10 @@ def pauses(cycle: Cycle) -> None:
     authorities = [
         id_ for role in ("sbp", "mof", "pvara") if (id_ := plan.participants.first(role))
     ]
+    # A plan has at most one pause, which takes three rounds.
     if len(authorities) < 2 or cycle.round + 3 > len(plan.rounds) or not plan.claim("pause"):
         return
+    # If the plan is long enough, wait until the first day is over.
     cycle.wait(max(0, min(ROUNDS_PER_DAY, len(plan.rounds) - 3) - cycle.round))
     first = cycle.round
     sender, cosigner = plan.stream.sample(authorities, 2)
@@ -186,7 +200,9 @@ def pauses(cycle: Cycle) -> None:
 
 
 FEATURES: Final = {
-    "pauses": Feature(pauses, "PAUSE UNPAUSE", 4),
-    "freezes": Feature(freezes, "FREEZE UNFREEZE FORCED_TRANSFER", 12, TRADERS, 3),
-    "sanctions": Feature(sanctions, "PARTY_BAR PARTY_READMIT", 6, TRADERS, 2),
+    "pauses": Feature(pauses, "PAUSE UNPAUSE", rounds=4),
+    "freezes": Feature(
+        freezes, "FREEZE UNFREEZE FORCED_TRANSFER", rounds=12, needs=TRADERS, weight=3
+    ),
+    "sanctions": Feature(sanctions, "PARTY_BAR PARTY_READMIT", rounds=6, needs=TRADERS, weight=2),
 }

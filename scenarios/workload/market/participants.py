@@ -1,4 +1,9 @@
-"""The parties and accounts of a genesis that generated market activity can use."""
+"""Selects the parties and accounts with which the ``market`` workload plans its random deals.
+
+They come from the genesis, the ledger's initial state. A ``dealer`` is a bank, and a ``vasp`` an
+exchange; either can be the *custodian* that keeps an investor's accounts. The authorities are the
+central bank (``sbp``), the ministry of finance (``mof``) and the licensor of exchanges (``pvara``).
+"""
 
 from __future__ import annotations
 
@@ -43,18 +48,20 @@ class Participants:
         owners = {account.owner for account in genesis.accounts}
         parties = [party for party in genesis.parties if party.id not in excluded]
         idle = [p.id for p in parties if p.role == "investor" and p.id not in owners]
-        voters = {it.id for it in genesis.validators}  # none, in an invalid scenario
-        self.idle: Final = [i for i in idle if i not in signers and i not in voters]
-        """Investors without an account, which nothing else uses, so that their keys may change."""
+        voters = {validator.id for validator in genesis.validators}  # none, in an invalid scenario
+        self.idle: Final = [id_ for id_ in idle if id_ not in signers and id_ not in voters]
+        """Investors without an account. No other deal uses them, so their keys may be rotated."""
         self.parties: Final = {party.id: party for party in parties if party.id not in idle}
         self.unspent: Final[dict[tuple[str, str], int]] = {}
         """Opening balances by (account, asset), less the amounts that generators have reserved."""
-        for balance in (it for it in genesis.balances if not it.frozen_by):
+        for balance in (balance for balance in genesis.balances if not balance.frozen_by):
             key = (balance.account, balance.asset)
             self.unspent[key] = self.unspent.get(key, 0) + balance.amount
         home = self._currency = genesis.currency
         self._invested: Final = {account for account, asset in self.unspent if asset != home}
+        """The accounts that hold anything other than the home currency."""
         self._accounts: Final[dict[str, list[str]]] = {}
+        """The ids of each party's accounts."""
         for account in genesis.accounts:
             if len(account.id) <= MAX_NAME:
                 self._accounts.setdefault(account.owner, []).append(account.id)
@@ -87,12 +94,15 @@ class Participants:
         return [t for t in self.traders if self.unspent.get((t.securities, series.id))]
 
     def _trader(self, party: Party) -> Trader | None:
+        """Makes a party a trader; None if it may not trade or has no account."""
         accounts = self._accounts.get(party.id)
         firm = self.parties.get(party.custodian) if party.role == "investor" else party
         if party.role not in TRADING_ROLES or not accounts or not party.verified or firm is None:
             return None
         if firm.role == "vasp" and firm.licence != "LICENSED":
             return None
+        # Cash goes through the richest account. Securities prefer an account that holds some, and
+        # otherwise any account but that one.
         cash = max(accounts, key=lambda account: self.unspent.get((account, self._currency), 0))
         securities = max(accounts, key=lambda account: (account in self._invested, account != cash))
         exchange = firm.id if firm.role == "vasp" else ""

@@ -1,7 +1,12 @@
-"""Life cycles of parties: onboarding, claims, licences and keys.
+"""Generates registrations, licences and key changes for the ``market`` workload, a ledger fuzzer.
 
-Keys change and licences are revoked only for parties that are idle or that the workload registers
-itself, so that no client is locked out and no validator leaves.
+``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
+any co-signers last, and ``wrong`` sometimes plans invalid ones. The roles are Pakistan's: central
+bank (``sbp``), ministry (``mof``), licensor (``pvara``), company registrar (``secp``) and exchange
+(``vasp``). A *claim* is a statement about a party, such as that its identity is verified.
+
+Keys change and licences are revoked only for parties that nothing else uses or that the workload
+registers itself, so that no client is locked out and no validator leaves.
 """
 
 from __future__ import annotations
@@ -19,10 +24,11 @@ from scenarios.workload.market.plan import UNKNOWN
 
 LEI_BODY_DIGITS: Final = 18
 JOINTLY_ADMITTED: Final[tuple[Role, ...]] = ("mof", "sbp", "pvara", "secp", "dealer", "vault")
+"""The roles that two authorities must register together, where the rules say so."""
 
 
 def _lei(cycle: Cycle) -> str:
-    """A random LEI of digits, with its ISO 7064 check digits."""
+    """A random Legal Entity Identifier (LEI) of digits, with its ISO 7064 check digits."""
     body = cycle.plan.stream.below(10**LEI_BODY_DIGITS)
     return f"{body:0{LEI_BODY_DIGITS}d}{98 - body * 100 % 97:02d}"
 
@@ -44,6 +50,7 @@ def _register(
     if cosigners:
         cycle.wrong_first(registrar, [body], *plan.pick((), plan.participants.of_role("secp")))
     cycle.send(registrar, body, *cosigners)
+    # Invalid registrations: a taken LEI, a malformed one, a wrong role, or a taken key.
     twin = replace(body, id=other, public_key=plan.key_of(other))
     wrong = [
         twin,
@@ -53,6 +60,7 @@ def _register(
         replace(twin, lei="", public_key=body.public_key),
     ]
     cycle.wrong(registrar, wrong, *cosigners)
+    # These rules also refuse ids that could be mistaken for an existing party's.
     if plan.genesis.rules.protected_names:
         aliases = (id_.upper(), registrar.title(), f"{registrar}/new")
         cycle.wrong(registrar, [replace(twin, id=alias, lei="") for alias in aliases], *cosigners)
@@ -85,6 +93,7 @@ def onboarding(cycle: Cycle) -> None:
     cycle.send(custodian.id, opening, affects=(custodian,))
     funding = tx.CashMint(account=opening.id, amount=cycle.cash(100_000))
     cycle.send(participants.sbp, funding, affects=(custodian,))
+    # The client's verification is revoked or expires, so the next funding should fail.
     if verified or plan.one_in(2):
         cycle.send(issuer, tx.ClaimRevoke(subject=client, topic="identity"))
         cycle.wrong(issuer, [tx.ClaimRevoke(subject=client, topic="identity")])
@@ -118,12 +127,16 @@ def licences(cycle: Cycle) -> None:
     def state(licence: Licence) -> tx.LicenceSet:
         return tx.LicenceSet(party=firm, state=licence)
 
+    # The conditions for applying, as (sender, body, co-signers): registration with the
+    # anti-money-laundering system (goAML), a local company, and regulations in force.
     conditions: list[tuple[str, tx.AnyBody, tuple[str, ...]]] = [
         (pvara, tx.GoamlAttest(party=firm), ()),
         (secp, tx.SecpIncorporate(party=firm), ()),
     ]
     if not plan.genesis.regulations_commenced:
         conditions.append((participants.mof, tx.RegulationsCommence(), (pvara,)))
+    # A no-objection certificate (NOC) comes first. The conditions follow in random order, and an
+    # application may be tried while the last is still missing.
     cycle.wrong_first(pvara, [state("LICENSED"), tx.GoamlAttest(party=firm)])
     cycle.send(pvara, state("NOC_GRANTED"))
     *others, (sender, last, cosigners) = plan.stream.sample(conditions, len(conditions))
@@ -179,16 +192,18 @@ def rotations(cycle: Cycle) -> None:
 FEATURES: Final = {
     "onboarding": Feature(
         onboarding,
-        "PARTY_REGISTER ACCOUNT_OPEN CLAIM_ADD CLAIM_REVOKE",
-        12,
-        ("a custodian",),
+        kinds="PARTY_REGISTER ACCOUNT_OPEN CLAIM_ADD CLAIM_REVOKE",
+        rounds=12,
+        needs=("a custodian",),
     ),
     "licences": Feature(
         licences,
-        "REGULATIONS_COMMENCE LICENCE_SET GOAML_ATTEST SECP_INCORPORATE",
-        12,
-        ("a ministry", "a licensor", "a registrar"),
+        kinds="REGULATIONS_COMMENCE LICENCE_SET GOAML_ATTEST SECP_INCORPORATE",
+        rounds=12,
+        needs=("a ministry", "a licensor", "a registrar"),
     ),
-    "recoveries": Feature(recoveries, "KEY_RECOVER", 6, ("a licensor",)),
-    "rotations": Feature(rotations, "KEY_ROTATE", 2, ("an investor without an account",)),
+    "recoveries": Feature(recoveries, "KEY_RECOVER", rounds=6, needs=("a licensor",)),
+    "rotations": Feature(
+        rotations, "KEY_ROTATE", rounds=2, needs=("an investor without an account",)
+    ),
 }

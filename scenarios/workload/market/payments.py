@@ -1,4 +1,12 @@
-"""Life cycles of cash, transfers and delivery versus payment."""
+"""Generates payments, transfers and trades for the ``market`` workload, a fuzzer for the ledger.
+
+``cycle`` is a cursor in the plan's rounds: ``add``, ``put`` and ``send`` plan a transaction, with
+any co-signers last, and ``wrong`` sometimes plans invalid ones. ``misses()`` decides at random
+whether to make such a mistake.
+
+A ``Lot`` is an amount of a series in a trader's account. ``sbp`` is the central bank, ``pvara`` the
+licensor, and a ``vasp`` an exchange. A *claim* is a trusted party's statement about a trader.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +24,9 @@ from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY
 
 MAX_PAYMENT: Final = 5_000_000
-"""The largest ordinary payment, in paisa."""
+"""The largest ordinary payment, in minor units (paisa, for the rupee)."""
 TRAVEL_HASH: Final = sha256(b"originator and beneficiary").digest()
+"""Stands for the data on payer and payee that the travel rule requires for large payments."""
 
 
 def funded_account(cycle: Cycle, owner: Trader, paisa: int) -> Trader:
@@ -45,7 +54,7 @@ def payments(cycle: Cycle) -> None:
     cycle.wrong_first(sbp, [replace(burning, amount=cycle.cash(burnt + 1))], payer.id)
     cycle.send(sbp, burning, payer.id, affects=(payer,))
     cycle.send(sbp, tx.CashMint(account=payee.cash, amount=cycle.cash(paid)), affects=(payee,))
-    if lot := cycle.lot() if cycle.misses() else None:  # securities are no cash
+    if lot := cycle.lot() if cycle.misses() else None:  # try to mint and burn securities as cash
         account, money = lot.holder.securities, tx.Money(lot.series.id, lot.amount)
         cycle.add(sbp, tx.CashMint(account=account, amount=money))
         cycle.add(sbp, tx.CashBurn(account=account, amount=money), lot.holder.id)
@@ -62,7 +71,8 @@ def _travel_rule(cycle: Cycle) -> None:
     payer = plan.trader(among=covered)
     payee = plan.trader(*(t for t in covered if t.exchange == payer.exchange), among=covered)
     currency = plan.pick(plan.genesis.currency, plan.stream.pick(plan.genesis.currencies))
-    if currency != plan.genesis.currency:  # on either side of the converted threshold
+    if currency != plan.genesis.currency:
+        # Halve it up to 11 times, to land on either side of the threshold after conversion.
         threshold = max(1, threshold >> plan.stream.below(12))
     if cycle.fund(payer.cash, threshold, currency):
         cycle.wait()
@@ -106,6 +116,7 @@ def transfer(cycle: Cycle, lot: Lot) -> None:
         money = tx.Money(lot.series.id, min(amount, MAX_AMOUNT))
         return tx.Transfer(source=holder.securities, target=receiver.securities, amount=money)
 
+    # Try one unit more than the balance and than each limit, and an uneven amount.
     unspent = plan.participants.unspent.get((holder.securities, lot.series.id), 0)
     limits = (unspent + lot.amount, rules.window_limit, rules.max_balance)
     unit = lot.series.denomination
@@ -143,11 +154,15 @@ def trusted_issuer(cycle: Cycle, topic: str, subject: str) -> str:
     plan, participants = cycle.plan, cycle.plan.participants
     topics = plan.genesis.policies.claim_topics
     trusted = {name for entry in topics if entry.topic == topic for name in entry.issuers}
-    able = [*participants.of_role("pvara"), *(t.id for t in participants.trading("dealer", "vasp"))]
-    found = [id_ for id_ in able if trusted & {id_, participants.parties[id_].role}]
+    candidates = [
+        *participants.of_role("pvara"),
+        *(t.id for t in participants.trading("dealer", "vasp")),
+    ]
+    issuers = [id_ for id_ in candidates if trusted & {id_, participants.parties[id_].role}]
+    # Newer rules forbid a claim about oneself, so that is planned only as a mistake.
     if RuleSet(plan.genesis.rules_version).independent_claims and not cycle.misses():
-        found = [id_ for id_ in found if id_ != subject]
-    return plan.stream.pick(found) if found else ""
+        issuers = [id_ for id_ in issuers if id_ != subject]
+    return plan.stream.pick(issuers) if issuers else ""
 
 
 class Trade:
@@ -161,6 +176,7 @@ class Trade:
         """
         plan, seller = cycle.plan, lot.holder
         buyer = plan.trader(seller)
+        # The price is 90 % to 105 % of the face value.
         price = max(1, lot.amount * plan.stream.between(9_000, 10_500) // 10_000)
         self.sides: Final = (seller, buyer)
         self.proposer, self.counterparty = plan.stream.sample(self.sides, 2)
@@ -190,7 +206,9 @@ class Trade:
             replace(other, delivery=terms.payment, payment=terms.delivery),
             replace(other, delivery=replace(terms.delivery, amount=odd)),
         ]
-        if cycle.misses():  # pursued to the end, so that money moves if the ledger takes it
+        # An invalid proposal is also accepted and settled, so that money moves if the ledger
+        # wrongly takes it.
+        if cycle.misses():
             attempt, branch = cycle.plan.stream.pick(wrong), cycle.branch()
             branch.add(self.proposer.id, attempt)
             for step in (tx.DvpAccept(id=other.id), tx.DvpSettle(id=other.id)):
@@ -246,7 +264,9 @@ def trade(cycle: Cycle, lot: Lot) -> None:
 
 
 FEATURES: Final = {
-    "payments": Feature(payments, "CASH_MINT CASH_BURN", 9, TRADERS, 2),
-    "transfers": Feature(transfers, "TRANSFER", 4, TRADERS, 2),
-    "trades": Feature(trades, "DVP_PROPOSE DVP_ACCEPT DVP_SETTLE DVP_CANCEL", 10, TRADERS, 4),
+    "payments": Feature(payments, "CASH_MINT CASH_BURN", rounds=9, needs=TRADERS, weight=2),
+    "transfers": Feature(transfers, "TRANSFER", rounds=4, needs=TRADERS, weight=2),
+    "trades": Feature(
+        trades, "DVP_PROPOSE DVP_ACCEPT DVP_SETTLE DVP_CANCEL", rounds=10, needs=TRADERS, weight=4
+    ),
 }

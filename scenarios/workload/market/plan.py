@@ -1,7 +1,8 @@
-"""The plan of generated market activity: transactions arranged in rounds.
+"""The plan of the ``market`` workload, which fuzzes the ledger: transactions arranged in rounds.
 
 A business day has ``ROUNDS_PER_DAY`` rounds, and the first one opens it. The transactions of a
-round are planned for one instant, and so race with each other.
+round are planned for one instant, and so race with each other. *Generators*, one for each kind of
+deal, share a ``Plan``: they add drafts to it, and take random choices and fresh ids from it.
 """
 
 from __future__ import annotations
@@ -36,8 +37,11 @@ class Draft(msgspec.Struct, frozen=True):
     cosigners: tuple[str, ...] = ()
     expiry_height: int = 0
     units: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The currencies of the amounts that the body gives as bare numbers."""
     reference: str = ""
+    """An idempotency key; empty if there is none."""
     approving: Approving | None = None
+    """Co-signatures that are given in advance."""
 
     def submission(self, at_us: int, context: Context) -> Submission:
         """The encoded transaction, planned for ``at_us``."""
@@ -67,6 +71,7 @@ class Plan:
         self.near_misses: Final = near_misses
         self.stream: Final = context.stream("market")
         self._timetable: Final = context.timetable(start_us)
+        # The counts of rounds and of days are both rounded up.
         count = -(-self._timetable.within(start_us, stop_us) * ROUNDS_PER_DAY // context.day_us)
         self.rounds: Final[list[list[Draft]]] = [[] for _ in range(count)]
         self.days: Final = -(-count // ROUNDS_PER_DAY)
@@ -78,6 +83,7 @@ class Plan:
         """The closed days, with the holidays that the plan adds."""
         self._dates: Final = [self.genesis.first_business_day]
         self._names = 0
+        """The number of ids that ``name`` has handed out."""
 
     def add(self, round_: int, draft: Draft) -> None:
         """Add a transaction to a round; it is dropped if the workload has ended by then."""
@@ -110,11 +116,12 @@ class Plan:
 
     def account_name(self, party: str, prefix: str) -> str:
         """A new id for an account that ``party`` owns or keeps."""
-        # Markets under earlier rules keep their names, and so their digests.
         name = self.name(prefix)
+        # Under older rules, any id is allowed. Those scenarios keep their ids, and so their traces.
         if not self.genesis.rules.protected_names:
             return name
-        # Without a valid id, the ledger refuses the opening, as it does many of a market's steps.
+        # Newer rules tie an account's id to its party. If no valid id exists, the plain one is
+        # used and refused, which is harmless in a market full of invalid transactions.
         return next(opening_ids(party, party, name), name)
 
     def key_of(self, party: str) -> bytes:
@@ -128,7 +135,8 @@ class Plan:
         return is_free
 
     def allows(self, rule: Rule) -> bool:
-        """Whether to plan a step that needs ``rule``; 1 time in 8 if the chain lacks that rule."""
+        """Whether to plan a step that needs ``rule``: always if the ledger has that rule, and
+        otherwise 1 time in 8, to test the refusal."""
         return self.genesis.rules_version >= rule.since or self.one_in(8)
 
     def one_in(self, count: int) -> bool:

@@ -1,4 +1,10 @@
-"""Life cycles of queued payments, and of trades that are matched before they are funded."""
+"""Generates queued payments, and trades that are agreed (*matched*) before they are funded.
+
+Both wait on the ledger until the cash arrives. They are random deals of the ``market`` workload, a
+fuzzer for the ledger. ``cycle`` is a cursor in the plan's rounds: ``put`` and ``send`` plan a
+transaction, and ``wrong`` sometimes plans invalid ones. A ``Lot`` is an amount of a series in a
+trader's account, and ``sbp`` is the central bank.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +32,14 @@ def queued_payments(cycle: Cycle) -> None:
     """Plan a ring of queued payments among accounts short of cash; some expire or are cancelled."""
     plan, unit = cycle.plan, cycle.plan.stream.between(1, MAX_PAYMENT // 10)
     owners = plan.stream.sample(plan.participants.traders, plan.stream.between(2, 4))
-    ring = [funded_account(cycle.branch(), it, unit * plan.stream.between(1, 3)) for it in owners]
+    ring = [
+        funded_account(cycle.branch(), owner, unit * plan.stream.between(1, 3)) for owner in owners
+    ]
     cycle.wait(3)
+    # Each account pays the next in the ring, and some also pay a random other one.
     pairs = list(zip(ring, ring[1:] + ring[:1], strict=True))
-    pairs += [(it, plan.trader(it, among=ring)) for it in ring if plan.one_in(2)]
-    # Older rules draw nothing for urgency, so that released scenarios keep their plans.
+    pairs += [(payer, plan.trader(payer, among=ring)) for payer in ring if plan.one_in(2)]
+    # Under rules without urgency nothing is drawn for it, so released scenarios keep their plans.
     has_urgency = plan.genesis.rules.urgent_payments
     if has_urgency:
         # One payer gets a longer queue, in which several payments have the same urgency.
@@ -54,9 +63,11 @@ def queued_payments(cycle: Cycle) -> None:
         cycle.wait(plan.pick(0, 0, 1))
         queued.append((payer.id, tx.PaymentCancel(id=payment.id or "")))
     cycle.wait()
+    # New cash in one account may release payments; then two payers try to cancel theirs.
     _fund(cycle, plan.stream.pick(ring).cash, unit * plan.stream.between(1, 6), ring)
     for sender, cancellation in plan.stream.sample(queued, 2):
         cycle.send(sender, cancellation)
+    # The last payment is far above the balance, so it surely waits until it is cancelled.
     late = tx.PaymentQueue(
         id=plan.name("payment"),
         source=ring[0].cash,
@@ -76,9 +87,12 @@ def fails(cycle: Cycle) -> None:
 def exchanges(cycle: Cycle) -> None:
     """Plan a trade of a foreign currency or token against the home currency."""
     plan, seller = cycle.plan, cycle.plan.trader()
-    currency = plan.pick(*(it for it in plan.genesis.currencies if it != plan.genesis.currency))
+    currency = plan.pick(
+        *(code for code in plan.genesis.currencies if code != plan.genesis.currency)
+    )
     amount = plan.stream.between(1, MAX_PAYMENT)
     cycle.fund(seller.cash, amount, currency)
+    # A trade needs a series, so the currency poses as one without rules.
     cash = Series(
         id=currency,
         instrument="bill",
@@ -86,7 +100,7 @@ def exchanges(cycle: Cycle) -> None:
         maturity_date=cycle.today,
         denomination=1,
         issuer_account="",
-    )  # it stands in for a series without rules
+    )
     lot = Lot(replace(seller, securities=seller.cash), cash, amount)
     plan.pick(trade, matched_trade)(cycle, lot)
 
@@ -95,6 +109,7 @@ def matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
     """Plan a trade that a buyer without cash matches. It is cancelled, expires, or is funded on
     business day ``day`` or later."""
     plan, deal = cycle.plan, Trade(cycle, lot)
+    # The buyer pays from a new account that holds only one minor unit.
     buyer, payment = funded_account(cycle, deal.sides[1], 1), deal.terms.payment
     deal.terms = replace(deal.terms, payment=replace(payment, source=buyer.cash))
     ending = plan.pick("settled", "settled", "forward", "cancelled", "expired")
@@ -117,6 +132,7 @@ def matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
 def _fund(cycle: Cycle, account: str, amount: int, affected: Sequence[Trader]) -> None:
     """Mint the cash for a queued payment or trade, perhaps while a trader is restricted."""
     plan = cycle.plan
+    # A restriction is a pair of transactions: one imposes it, and the other lifts it.
     restriction = obstacle(plan, plan.stream.pick(affected)) if cycle.misses() else None
     if restriction:
         plan.add(cycle.round, restriction[0])
@@ -128,7 +144,11 @@ def _fund(cycle: Cycle, account: str, amount: int, affected: Sequence[Trader]) -
 
 
 FEATURES: Final = {
-    "queues": Feature(queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", 12, TRADERS, 3),
-    "fails": Feature(fails, "DVP_MATCH", 12, TRADERS, 3),
-    "exchanges": Feature(exchanges, "DVP_PROPOSE", 12, (*TRADERS, "a second currency"), 2),
+    "queues": Feature(
+        queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", rounds=12, needs=TRADERS, weight=3
+    ),
+    "fails": Feature(fails, "DVP_MATCH", rounds=12, needs=TRADERS, weight=3),
+    "exchanges": Feature(
+        exchanges, "DVP_PROPOSE", rounds=12, needs=(*TRADERS, "a second currency"), weight=2
+    ),
 }

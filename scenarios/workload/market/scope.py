@@ -1,4 +1,9 @@
-"""Tells a sweep what the ``market`` workloads of a scenario can and can't draw."""
+"""Says which kinds of deal the ``market`` workloads of a scenario can and can't generate.
+
+A ``market`` workload fuzzes the ledger with random deals. Each kind of deal (*feature*) needs
+certain parties in the genesis, the ledger's initial state. A sweep, which runs a scenario under
+many seeds, uses these functions to report what it could not test.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +23,11 @@ def drawn_kinds(context: Context) -> list[str]:
     """The transaction kinds that can succeed in the ``market`` workloads, sorted."""
     participants = participants_of(context)
     drawn = [FEATURES[name] for name in _wanted(context) if not unmet(FEATURES[name], participants)]
-    return sorted({kind for it in drawn if it.succeeds for kind in it.kinds.split()})
+    return sorted({kind for feature in drawn if feature.succeeds for kind in feature.kinds.split()})
 
 
 def _wanted(context: Context) -> list[str]:
-    markets = [each for each in context.workloads if isinstance(each, Market)]
+    """The features that any ``market`` workload lists or uses by default, in planning order."""
+    markets = [load for load in context.workloads if isinstance(load, Market)]
     wanted = {name for market in markets for name in market.features or default_features(context)}
     return [name for name in FEATURES if name in wanted]

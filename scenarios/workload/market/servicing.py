@@ -1,4 +1,10 @@
-"""Life cycles of coupons and redemptions, with trades and orders that straddle the record date."""
+"""Generates coupons and redemptions, with trades and freezes that straddle the record date.
+
+These are random deals of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in
+the plan's rounds: ``send`` plans a transaction, ``wrong`` sometimes plans invalid ones, and
+``branch`` starts a parallel cursor. A ``Lot`` is an amount of a series in a trader's account.
+``sbp`` is the central bank, and ``mof`` the ministry of finance.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +27,10 @@ from scenarios.workload.market.taxes import change_rates
 
 
 def next_payment(plan: Plan, series: Series) -> tuple[int, int, bool] | None:
-    """(business day, coupon number or 0, whether it matures) of a series' first payment."""
+    """Finds a series' first payment within the plan; None if there is none.
+
+    Returns (index of the business day, coupon number or 0, whether the series matures then).
+    """
     closed = plan.closed
     coupons: dict[date, int] = {c.payment_date: c.number for c in schedule(series, closed)}
     maturity = redemption_day(series, closed)
@@ -49,6 +58,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     if payment is None or not plan.claim(series.id):
         return
     day, number, matures = payment
+    # First the events around the payment: new tax rates, a pledge, and a deal in each lot.
     change_rates(cycle.branch(), series, lots)
     if plan.genesis.rules.intraday_credit and (series.tax or plan.one_in(2)):
         pledge_over_payment(cycle.branch(), series, lots, day)
@@ -61,10 +71,11 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     redemption = tx.Redeem(series=series.id)
     if cycle.day < day:
         cycle.wrong(sbp, [declaration, paying, redemption])
-    held = sum(b.amount for b in plan.genesis.balances if b.asset == series.id)
+    # Give the issuer twice the outstanding face value, so that it can pay.
+    held = sum(balance.amount for balance in plan.genesis.balances if balance.asset == series.id)
     cycle.fund(
         series.issuer_account,
-        min(MAX_AMOUNT, 2 * (held + sum(x.amount for x in lots))) or 1,
+        min(MAX_AMOUNT, 2 * (held + sum(lot.amount for lot in lots))) or 1,
         series.currency,
     )
     cycle.wait()
@@ -79,6 +90,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
 
 
 def _in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> None:
+    """Plan a payment to all holders, perhaps after pages that pay only one or two of them."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     if cycle.misses() and plan.one_in(3):  # the issuer can't pay at first
         account, order = series.issuer_account, plan.name("order")
@@ -119,6 +131,7 @@ def _chain(cycle: Cycle, lot: Lot, day: int) -> None:
         deal.propose(cycle.branch())
         deals.append(deal)
         lot = Lot(deal.sides[1], lot.series, lot.amount)
+    # Leave time for the proposals.
     cycle.wait(3)
     for deal in deals:
         deal.accept(cycle)
@@ -141,6 +154,7 @@ def _frozen(cycle: Cycle, lot: Lot, day: int) -> None:
         case "seized":
             seize(cycle, account, amount, lifting.order)
         case _:
+            # The freeze stays. Its holder tries to spend the proceeds, which are then unfrozen.
             cycle.wait_for_day(day + 1)
             proceeds = cycle.cash(plan.pick(1, amount.amount))
             spend(cycle, lot.holder, account, proceeds)
@@ -178,6 +192,8 @@ def buybacks(cycle: Cycle) -> None:
 
 
 FEATURES: Final = {
-    "servicing": Feature(servicing, "COUPON_DECLARE COUPON_PAY REDEEM", 22, ISSUER, 4),
-    "buybacks": Feature(buybacks, "SECURITIES_CANCEL", 12, ISSUER),
+    "servicing": Feature(
+        servicing, "COUPON_DECLARE COUPON_PAY REDEEM", rounds=22, needs=ISSUER, weight=4
+    ),
+    "buybacks": Feature(buybacks, "SECURITIES_CANCEL", rounds=12, needs=ISSUER),
 }

@@ -1,4 +1,9 @@
-"""Generates the withholding tax of new series, and changes of single holders' rates."""
+"""Generates the withholding tax of new series, and changes of single holders' rates.
+
+This is a part of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in the
+plan's rounds, and its ``send`` plans a transaction. ``mof`` is the ministry of finance, and ``sbp``
+the central bank, which co-signs.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +19,7 @@ from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.participants import Lot
 
 RATES_E4: Final = (0, 100_000, 150_000, 333_333, 1_000_000)
+"""The tax rates that are drawn, in ten-thousandths of a percent: from 0 % to 100 %."""
 
 
 def draw(cycle: Cycle) -> Tax:
@@ -28,7 +34,9 @@ def draw(cycle: Cycle) -> Tax:
     tax = Tax(account=account, rate_e4=plan.pick(*RATES_E4), countries=plan.pick((), (treaty,)))
     if plan.one_in(2) and plan.allows(RuleSet.holder_rates):
         holders = plan.stream.sample(plan.participants.traders, 2)
-        return replace(tax, holders=tuple(HolderRate(h.id, plan.pick(*RATES_E4)) for h in holders))
+        return replace(
+            tax, holders=tuple(HolderRate(holder.id, plan.pick(*RATES_E4)) for holder in holders)
+        )
     return tax
 
 
@@ -37,6 +45,6 @@ def change_rates(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     plan, participants = cycle.plan, cycle.plan.participants
     for _ in range(plan.pick(0, 1, 2) if series.tax and plan.allows(RuleSet.holder_rates) else 0):
         cycle.wait(plan.pick(0, plan.stream.below(12)))
-        party = plan.trader(among=[it.holder for it in lots] + participants.holders(series)).id
+        party = plan.trader(among=[lot.holder for lot in lots] + participants.holders(series)).id
         body = tx.TaxRateSet(series=series.id, party=party, rate_e4=plan.pick(*RATES_E4))
         cycle.send(participants.mof, body, participants.sbp)

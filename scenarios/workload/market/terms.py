@@ -1,4 +1,13 @@
-"""Generates random terms of new series, mostly backdated to pay or mature within the run."""
+"""Generates random terms of new series, mostly backdated to pay or mature within the run.
+
+A *series* is a bond, bill or commodity that the ``market`` workload defines to fuzz the ledger.
+``pib`` and ``mtb`` are Pakistan's bonds and treasury bills, with fixed conventions; ``bond`` and
+``bill`` state their own. Rates with ``_e4`` are in ten-thousandths of a percent.
+
+``cycle`` is a cursor in the plan's rounds: ``send`` plans a transaction of the ministry (``mof``)
+or the central bank (``sbp``), and ``wrong`` sometimes plans invalid ones. A value that ``pick``
+lists twice is twice as likely.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +50,7 @@ LIMIT_VALUES: Final = {
 
 
 def _bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """A three-year bond that pays a coupon on ``payday``, and often matures then."""
     maturity = add_months(payday, cycle.plan.pick(0, 0, 6, 24))
     return replace(
         terms,
@@ -51,11 +61,13 @@ def _bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine
 
 
 def _bill(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """A bill that matures on ``payday``, and is already issued."""
     weeks = max(cycle.plan.pick(12, 26), (payday - cycle.today).days // 7 + 1)
     return replace(terms, issue_date=payday - timedelta(weeks=weeks), maturity_date=payday)
 
 
 def _sukuk(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """An Islamic bond. The asset that backs it is registered first."""
     plan, participants = cycle.plan, cycle.plan.participants
     value = cycle.cash(terms.denomination * plan.pick(10, 1_000, 1_000, 1_000))
     asset = tx.AssetRegister(id=plan.name("asset"), title=plan.name("title"), value=value)
@@ -83,26 +95,31 @@ def _conventions(cycle: Cycle) -> terms_.Terms:
     )
 
 
-def _generic(cycle: Cycle, terms: tx.SeriesDefine, own: terms_.Terms) -> tx.SeriesDefine:
+def _generic(cycle: Cycle, terms: tx.SeriesDefine, conventions: terms_.Terms) -> tx.SeriesDefine:
+    """Gives a series its own conventions, and a random currency and denomination."""
     plan = cycle.plan
     currency = plan.pick(terms.currency, plan.stream.pick(plan.genesis.currencies))
-    return replace(terms, terms=own, currency=currency, denomination=plan.pick(100, 700, 500_000))
+    return replace(
+        terms, terms=conventions, currency=currency, denomination=plan.pick(100, 700, 500_000)
+    )
 
 
 def _any_bill(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """A bill with random conventions."""
     plan = cycle.plan
-    own = replace(
+    conventions = replace(
         _conventions(cycle),
         yield_basis=plan.pick(*get_args(terms_.YieldBasis)),
         day_count=plan.pick(None, *get_args(terms_.DayCount)[1:]),
     )
     terms = _bill(cycle, terms, payday + timedelta(days=plan.pick(0, 0, 1, 90)))
-    return _generic(cycle, terms, own)
+    return _generic(cycle, terms, conventions)
 
 
 def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
+    """A bond with random conventions, and a fixed, floating, zero or auctioned coupon."""
     plan = cycle.plan
-    own = replace(
+    conventions = replace(
         _conventions(cycle),
         frequency=plan.pick(*get_args(terms_.Frequency)),
         day_count=plan.pick(None, *get_args(terms_.DayCount)),
@@ -113,8 +130,9 @@ def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
         round_per_unit=plan.one_in(3),
     )
     terms = _bond(cycle, terms, payday + timedelta(days=plan.pick(0, 0, 1, 2)))
+    # Shift the maturity or the issue, so that the last or the first coupon period is irregular.
     stub = timedelta(days=plan.pick(0, plan.stream.below(40)))
-    if own.stub in ("short-last", "long-last"):
+    if conventions.stub in ("short-last", "long-last"):
         terms = replace(terms, maturity_date=terms.maturity_date + stub)
     else:
         terms = replace(terms, issue_date=add_months(payday, -plan.pick(2, 12)) + stub // 2)
@@ -122,28 +140,36 @@ def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
         case "floating":
             fixings = plan.pick(None, (terms_.Fixing(1, 60_000),))
             spread_e4 = plan.pick(None, 7_500, -2_500)
-            own = replace(own, coupon_type="floating", spread_e4=spread_e4, fixings=fixings)
+            conventions = replace(
+                conventions, coupon_type="floating", spread_e4=spread_e4, fixings=fixings
+            )
         case "zero":
             terms = replace(terms, coupon_e4=0)
         case "coupon":
-            terms, own = replace(terms, coupon_e4=0), replace(own, bids="coupon", pricing=None)
-    return _generic(cycle, terms, own)
+            terms, conventions = (
+                replace(terms, coupon_e4=0),
+                replace(conventions, bids="coupon", pricing=None),
+            )
+    return _generic(cycle, terms, conventions)
 
 
 def _with_coupon_terms(terms: tx.SeriesDefine) -> tx.SeriesDefine:
-    """Randomly add the terms of rules version 6 to a bond. The draws are keyed by its random ISIN,
-    so that they don't shift those of the plan."""
+    """Randomly add the coupon terms that came with version 6 of the ledger's rules.
+
+    They come from a separate random stream, seeded by the ISIN, so the plan's other draws don't
+    shift.
+    """
     stream, dates = Stream(0, f"market/terms/{terms.isin}"), coupon_dates(from_body(terms))
     if not terms.terms or not dates:
         return terms
     first = max(dates[0], stream.pick(dates[:2]) - timedelta(days=stream.pick((0, 1))))
-    own = replace(
+    conventions = replace(
         terms.terms,
         equal_coupons=stream.pick((UNSET, False, True, True)),
         last_period_yield=stream.pick((UNSET, *get_args(terms_.LastPeriodYield))),
         first_coupon_date=first if stream.below(2) else UNSET,
     )
-    return replace(terms, terms=own)
+    return replace(terms, terms=conventions)
 
 
 def _fix_rates(cycle: Cycle, series: Series) -> None:
@@ -224,6 +250,7 @@ def _after(terms: tx.SeriesDefine, day: date, periods: int) -> date:
 
 
 def _isin(cycle: Cycle) -> str:
+    """A random ISIN with a valid check digit."""
     body = f"PK{cycle.plan.stream.below(10**9):09d}"
     return next(isin for digit in range(10) if valid_isin(isin := f"{body}{digit}"))
 
@@ -235,7 +262,8 @@ def draw_limits(plan: Plan) -> dict[str, int]:
 
 
 def _rules(cycle: Cycle, unit: int) -> Rules:
-    # Markets under earlier rules keep their draws.
+    """Draws the restrictions on transfers of a new series; mostly there are none."""
+    # Under rules without limits on holders nothing is drawn, so older scenarios keep their plans.
     if cycle.plan.genesis.rules.holder_limits and cycle.plan.one_in(4):
         return replace(Rules(), **draw_limits(cycle.plan))
     limit = unit * cycle.plan.stream.between(2, 8)
@@ -250,6 +278,7 @@ def _rules(cycle: Cycle, unit: int) -> Rules:
 
 
 def _wrong_terms(cycle: Cycle, terms: tx.SeriesDefine) -> list[tx.SeriesDefine]:
+    """Variants of a definition, each with one field that is invalid or at its limit."""
     plan = cycle.plan
     other = replace(terms, id=plan.name("series").upper(), isin="")
     longest = MAX_WEEKS if terms.instrument == "mtb" else MAX_WHOLE_YEARS
