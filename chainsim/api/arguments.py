@@ -1,4 +1,8 @@
-"""Loads and checks the arguments that the functions of the API share."""
+"""Loads and checks the arguments that several functions of the Python API share.
+
+``Refused`` is the exception for invalid input. While a scenario loads, the loader reports a
+``FileSummary`` for each data file that it reads, and a string for any other warning.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,8 @@ def load_with_warnings(
     *,
     to_run: bool = True,
 ) -> tuple[Scenario, list[FileSummary]]:
-    """Loads a scenario, and warns the API's caller of doubtful data."""
+    """Loads a scenario, warns of doubtful data, and returns the scenario and its files'
+    summaries."""
     read: list[FileSummary | str] = []
     loaded = loading.load(source, changes, seed, command=command, to_run=to_run, report=read.append)
     warn_of(read)
@@ -36,7 +41,7 @@ def load_with_warnings(
 
 
 def warn_of(read: Iterable[FileSummary | str]) -> None:
-    """Issues each distinct warning among the reports of loading once, at the API's caller."""
+    """Issues each distinct warning among the loader's reports once, as a Python warning."""
     doubtful = (item for item in read if isinstance(item, str) or item.run_warnings)
     for text in dict.fromkeys(item if isinstance(item, str) else str(item) for item in doubtful):
         warn_of_scenario(text)

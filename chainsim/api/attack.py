@@ -1,4 +1,10 @@
-"""One attack test from its scenario to its folder, for ``chainsim attack`` and Python alike."""
+"""Runs an attack test and saves its results, for ``chainsim attack`` and ``chainsim.attack``.
+
+The test asks what a coalition of validators (the *members*) could do together. For each goal
+(``Aim``), such as halting the ledger, it works out whether the members have enough *seats* in the
+validator set, and then tries the attack in a run, the *demonstration*. The *sheet* is the HTML page
+of results.
+"""
 
 from __future__ import annotations
 
@@ -71,6 +77,7 @@ class AttackJob:
         self.rows: Final = {
             aim: untried(self._planner.by_seats(aim), Untried.INTERRUPTED) for aim in Aim
         }
+        """The result for each goal. Until its run ends, a goal counts as interrupted."""
         with writing(self.folder):
             self.folder.mkdir(parents=True, exist_ok=True)
 
@@ -89,6 +96,7 @@ class AttackJob:
     ) -> None:
         """Make the attacks in ``jobs`` processes, and keep each result as soon as it exists."""
         plans = []
+        # The planner returns a plan to run, or at once the result of a goal that needs no run.
         for aim in Aim:
             plan = self._planner.plan(aim)
             if isinstance(plan, AttackPlan):
@@ -106,6 +114,7 @@ class AttackJob:
     def _demonstrate(
         self, plans: list[AttackPlan], jobs: int, on_fallback: OnFallback
     ) -> Iterator[tuple[GoalResult, str]]:
+        """Run the plans, and yield each result with the TOML text of the scenario that ran."""
         conditions = _conditions(self.market)
         with workers(min(jobs, len(plans)) or 1, on_fallback=on_fallback) as (executor, count):
             if count == 1:
@@ -127,17 +136,17 @@ class AttackJob:
         return replace(row.demonstration, file=file.as_posix())
 
     def _try_other_leaders(self) -> LeaderRemedy | None:
-        """Attack the open goals again, under a list of leaders that leaves the members out."""
+        """Try whether the goals that the members can reach fail once they may not lead."""
         leaders = leaders_without_members(self.market)
         if not leaders:
             return None
         setting = f"consensus.leaders={','.join(leaders)}"
         try:
-            # Only the user's own input tells whether it takes a list; the Besu preset doesn't.
+            # Reload the user's input, since it may not allow a list, as with the Besu preset.
             market = AttackedMarket(self._reload(setting), sorted(self.market.members.nodes))
         except Refused:
             return None
-        planner, failures = Planner(market), {}
+        planner, failed_attacks = Planner(market), {}
         for aim in Aim:
             is_ruled_out = planner.by_seats(aim).prospect is Prospect.IMPOSSIBLE
             if not (self.rows[aim].is_open and is_ruled_out):
@@ -146,14 +155,14 @@ class AttackJob:
             if isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE:
                 row, text = demonstrate(plan, _conditions(market))
                 if row.answer is Answer.NO:
-                    failures[aim] = self._saved(row, text, f"{aim}-with-other-leaders.toml")
-        if not failures:
+                    failed_attacks[aim] = self._saved(row, text, f"{aim}-with-other-leaders.toml")
+        if not failed_attacks:
             return None
         return LeaderRemedy(
             leaders=leaders,
             setting=setting,
-            prevents=tuple(failures),
-            demonstrations=tuple(failures.values()),
+            prevents=tuple(failed_attacks),
+            demonstrations=tuple(failed_attacks.values()),
         )
 
     def save(self) -> AttackWording:
@@ -161,6 +170,7 @@ class AttackJob:
         findings = findings_of(self.market, list(self.rows.values()), self._leader_remedy)
         wording = AttackWording(findings, self.market.scenario)
         templates = environment("chainsim.studies.attack", "chainsim.studies.stress.page")
+        # The sheet shows the parties' full names.
         named = AttackWording(findings, self.market.scenario, self.market.names)
         sheet = templates.get_template(PAGE).render(wording=named, version=__version__)
         if self._is_complete:

@@ -1,4 +1,7 @@
-"""Opens the chain of a run or a validator for browsing, without any user's code."""
+"""Opens the stored chain of a run or a validator, to browse its blocks and accounts.
+
+A folder may name a protocol that a user wrote. Browsing never imports or runs that code.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,8 @@ def chain_of_validator(path: Path) -> Iterator[Chain]:
 
 @without_users_code()
 def _earlier_genesis(folder: Path) -> Genesis:
-    """The parties and assets of a run whose database has no genesis. Its keys may be wrong."""
+    """Rebuilds the genesis for a run of an earlier release, whose database lacks it. Only the
+    parties and assets are reliable; the keys may be wrong."""
     from chainsim.api.loading import load_recorded
     from scenarios.market.genesis import cheap_genesis
 

@@ -1,4 +1,9 @@
-"""The capacity search over several seeds, and its conclusion: capacity, reason and bottleneck."""
+"""Finds the highest load that a network sustains, for ``run --limit`` and ``chainsim.capacity``.
+
+The search varies one setting, such as a rate, until a *limit*, such as a bound on latency, just
+holds. A *trial* is a run with one value, and a ``Point`` holds its ``path=value`` overrides. Each
+seed is searched separately; this module runs those searches, and words their conclusion.
+"""
 
 from __future__ import annotations
 
@@ -62,41 +67,46 @@ def search(
         return load(seed, point)
 
     searches = {
-        it.seed: CapacitySearch(partial(announced, it.seed), path, bound, burst=burst)
-        for it in seeded(first, seeds)
+        scenario.seed: CapacitySearch(partial(announced, scenario.seed), path, bound, burst=burst)
+        for scenario in seeded(first, seeds)
     }
-    answer = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
-    found: dict[int, OneSeed] = {}
+    capacity_from = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
+    finished: dict[int, OneSeed] = {}
     try:
         with time_limit(limit_s), workers(jobs, on_fallback=on_fallback) as (executor, _):
             for result in _finished(
-                executor, [it.steps(Search(*ends)) for it in searches.values()]
+                executor, [seed_search.steps(Search(*ends)) for seed_search in searches.values()]
             ):
-                found[result.seed] = result
+                finished[result.seed] = result
     except (KeyboardInterrupt, Abandoned) as error:
+        # Ctrl-C or the time limit ended the search: report the bounds found so far.
         is_timed_out = isinstance(error, Abandoned) and not is_interrupted()
         so_far = [
-            found.get(seed) or it.so_far(Search(*ends), seed) for seed, it in searches.items()
+            finished.get(seed) or seed_search.so_far(Search(*ends), seed)
+            for seed, seed_search in searches.items()
         ]
-        if not any(it.trials for it in so_far):
+        if not any(seed_result.trials for seed_result in so_far):
             if is_timed_out:
                 raise Refused("the time was up before a value was decided; allow more") from None
             raise
         if is_timed_out:
-            return answer(so_far, is_timed_out=True)
-        raise SearchInterrupted(answer(so_far)) from None
-    return answer([found[seed] for seed in searches])
+            return capacity_from(so_far, is_timed_out=True)
+        raise SearchInterrupted(capacity_from(so_far)) from None
+    return capacity_from([finished[seed] for seed in searches])
 
 
 def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
-    """Runs all seeds' searches on ``executor``, and yields the result of each."""
+    """Runs all seeds' searches on ``executor``, and yields the result of each.
+
+    A search is a generator that yields a task to run, and is sent that task's result.
+    """
     running: dict[Future[object], Steps[OneSeed]] = {}
     for steps in searches:
         running[executor.submit(next(steps))] = steps
     while running:
         while not wait(running, POLL_S, FIRST_COMPLETED).done:
-            checkpoint()
-        future = next(it for it in running if it.done())
+            checkpoint()  # raises after Ctrl-C or the time limit
+        future = next(candidate for candidate in running if candidate.done())
         steps = running.pop(future)
         try:
             task = steps.send(future.result())
@@ -158,6 +168,7 @@ class Capacity(Variation):
         if self.passed is None:
             return f"{self.limit} doesn't hold even at {self.fails_at}"
         value = self.passed.value
+        # The trial's load ran for longer than the scenario says, to confirm the value.
         if self.passed.written_us and self.passed.row.load_us:
             value += f" (confirmed for {long_duration(self.passed.row.load_us)})"
         if self.failed is None:
@@ -172,6 +183,7 @@ class Capacity(Variation):
         return f"for {self.limit}, {passed} and {failed} so far"
 
     def _explained(self) -> Iterator[tuple[str, str]]:
+        """Yields the (label, text) lines of ``details``."""
         passed, failed = self.passed, self.failed
         if passed is not None:
             margin = "; includes a safety margin" if self.lowest.has_margin else ""
@@ -204,6 +216,7 @@ class Capacity(Variation):
         yield "seeds", self._spread()
 
     def _reason(self, trial: Trial) -> str:
+        """Says why a trial failed."""
         row, metric = trial.row, self.limit.metric
         if not row.works:
             return "; ".join((f"the verdict is {row.verdict}", *row.failures[:1]))
@@ -214,6 +227,7 @@ class Capacity(Variation):
         else:
             value = row.metrics[metric]
             is_time = METRICS[metric].unit == "duration"
+            # Round a duration only if it can still be told apart from the limit.
             is_clear = is_time and rounded_us(value) != rounded_us(self.limit.bound)
             text = seconds(value) if is_clear else shown(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"

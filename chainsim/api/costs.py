@@ -1,4 +1,8 @@
-"""Estimates the operating costs of a scenario or a volume of trades, for ``costs``."""
+"""Estimates a network's operating costs (traffic, disk and CPU), for ``chainsim costs``.
+
+A short run is measured, with the scenario's workload or with a given volume of trades. Its figures
+are projected over the *horizon*: a number of years, business days and market hours.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +30,13 @@ from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
 
 VOLUME: Final = re.compile(r"([0-9]{1,15})/(day|hour)")
+"""The syntax of ``--trades``, such as ``10000/day``."""
 MAX_PER_DAY: Final = 1_000_000_000
 TRADES: Final = {
     "transfer": "cash transfers a day; --kind dvp prices trades of securities",
     "dvp": "DvP trades a day, of three transactions each",
 }
+"""The words that follow the number of trades in the assumptions, by kind of trade."""
 
 
 def price(
@@ -66,10 +72,11 @@ def price(
 
 def _per_hour(trades: str, market_us: int) -> int:
     """Parses ``--trades``. Scenarios have whole hourly rates, so a daily one is rounded up."""
-    found = VOLUME.fullmatch(trades.replace(",", "").strip())
+    volume = VOLUME.fullmatch(trades.replace(",", "").strip())
     count, unit_us = (
-        (int(found[1]), market_us if found[2] == "day" else HOUR_US) if found else (0, 1)
+        (int(volume[1]), market_us if volume[2] == "day" else HOUR_US) if volume else (0, 1)
     )
+    # The rate must be at least one an hour, and at most ``MAX_PER_DAY`` in 24 hours.
     if not unit_us <= count * HOUR_US <= MAX_PER_DAY * unit_us // 24:
         low, high = -(-market_us // HOUR_US), MAX_PER_DAY * market_us // CLOCK_DAY_US
         raise Refused(
@@ -86,7 +93,9 @@ class Costs(Outcome):
         self.report: Final = report
         """The fields of ``costs --json``."""
         summed = ("business_days", "transactions", "traffic_bytes", "between_cities_bytes")
-        self.total: Final = replace(report.years[-1], **{it: sum(self.table[it]) for it in summed})
+        self.total: Final = replace(
+            report.years[-1], **{name: sum(self.table[name]) for name in summed}
+        )
         """The totals of ``table`` over all years."""
         self.overload: Final = "" if report.sustained else _overload(report)
         """A warning if the network fell behind, so that the figures are too low."""
@@ -119,13 +128,14 @@ class Costs(Outcome):
         done = self.report.work_in(self.report.horizon.business_day)
         columns = ("node", "signatures_per_day", "verifications_per_day", "busy_per_day_us")
         traffic = ("sent_bytes_per_day", "received_bytes_per_day")
-        return Table.of((*columns, *traffic), ((id_, *astuple(it)) for id_, it in done.items()))
+        return Table.of((*columns, *traffic), ((id_, *astuple(work)) for id_, work in done.items()))
 
     def _details(self) -> Table:
         return self.table
 
 
 def _overload(costs: Figures) -> str:
+    """The warning that the network fell behind the load."""
     limit = f" Measured: {costs.bottleneck.description}." if costs.bottleneck else ""
     if costs.trades_per_day is None:
         return (
@@ -146,12 +156,11 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
     else:
         faults = f" and {plural(len(scenario.faults), 'fault')}" if scenario.faults else ""
         yield "load", f"the scenario's workload{faults}; --trades sets a daily volume"
-        part = (
-            f"the part of this run within {it}" if (it := scenario.calendar.hours) else "this run"
-        )
+        open_hours = scenario.calendar.hours
+        part = f"the part of this run within {open_hours}" if open_hours else "this run"
         yield "time", f"{part} repeated for {hours}"
         if scenario.calendar.day < CLOCK_DAY_US and any(
-            isinstance(w, Days) for w in scenario.workload
+            isinstance(workload, Days) for workload in scenario.workload
         ):
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"
@@ -178,8 +187,11 @@ def _storage(costs: Figures) -> Iterator[tuple[str, str]]:
     entries, disk = costs.state_entries_after_a_year, costs.validator_disk_after_a_year
     if not (entries and costs.blocks):
         return
-    each = byte_count(costs.years[0].state_bytes // entries)
-    yield "snapshot", f"the whole state: after a year, {entries:,} entries of {each} on average"
+    entry_size = byte_count(costs.years[0].state_bytes // entries)
+    yield (
+        "snapshot",
+        f"the whole state: after a year, {entries:,} entries of {entry_size} on average",
+    )
     every_us = disk.blocks_per_compaction * costs.virtual_time_us // costs.blocks
     load = " of load" if costs.horizon.whole.idle_us else ""
     when = f"about every {long_duration(every_us)}{load} after a year"

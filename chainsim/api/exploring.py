@@ -1,4 +1,11 @@
-"""Runs sweeps and saves their findings, for ``explore`` and ``chainsim.sweep``."""
+"""Runs sweeps and saves their findings, for ``chainsim explore`` and ``chainsim.sweep``.
+
+A *sweep* runs one base scenario under random faults, once for each seed, and groups similar
+failures. The first run of each group is saved, and *shrunk* to a smaller scenario that still fails.
+A *journal* records finished seeds, so that a sweep can be resumed. With ``--vary``, there is one
+sweep for each *row* of varied settings. A job with a ``goal`` searches for the worst attack
+instead.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +50,7 @@ SHRINK_SHARE: Final = 0.5
 UNDECIDED_SAVED: Final = 3
 """Maximum number of runs without a verdict that are saved after a sweep."""
 LONG_SEED: Final = 2**32
-"""A seed with as many digits as those that a sweep draws, which go into the names of its runs."""
+"""A seed of the maximum length, for checking that the names of run folders will fit."""
 SEARCH_SHARE: Final = 0.8
 """The share of ``--time`` that a search for the worst attack gets; shrinking gets the rest."""
 
@@ -58,9 +65,9 @@ def explore(
     with time_limit(plan.limit_s):
         jobs = [_job_of_row(row, base, plan, observer) for row, base in bases]
         scenarios = [job.base for job in jobs]
-        drawn = [name for job in jobs for name in job.model.behaviours]
+        behaviours = [name for job in jobs for name in job.model.behaviours]
         if plan.jobs is not None:
-            require_importable(scenarios, plan.jobs, drawn)
+            require_importable(scenarios, plan.jobs, behaviours)
         for scenario in scenarios:  # failing runs are saved only after the sweep
             require_room(plan.out, scenario.name, max(plan.last, LONG_SEED))
         done: list[tuple[Job, SweepReport, Sweep]] = []
@@ -71,23 +78,25 @@ def explore(
             twice=plan.twice,
             say=observer.note,
             scenarios=scenarios,
-            drawn=drawn,
+            drawn=behaviours,
         ) as pool:
             for job, (row, _) in zip(jobs, bases, strict=True):
                 run = _search if job.goal else _sweep
+                # The sweeps share the remaining time evenly, less what is reserved for shrinking.
                 share_s = (left_s() - reserved_s) / (len(jobs) - len(done))
                 with time_limit(share_s):
-                    result, found = run(job, row, plan, *pool, observer)
-                reserved_s += _shrinking_time_s(found, plan, share_s)
-                done.append((job, result, found))
-                if found.interrupted or (found.failures and plan.stop_on_failure):
+                    result, progress = run(job, row, plan, *pool, observer)
+                reserved_s += _shrinking_time_s(progress, plan, share_s)
+                done.append((job, result, progress))
+                if progress.interrupted or (progress.failures and plan.stop_on_failure):
                     break
         _save_failures([(job, result) for job, result, _ in done], plan, observer)
-        return [(job, _saved(job, result, found, plan, observer)) for job, result, found in done]
+        return [(job, _saved(job, result, tally, plan, observer)) for job, result, tally in done]
 
 
 def _job_of_row(row: dict[str, str], base: Scenario, plan: Plan, observer: Observer) -> Job:
-    """The job of one sweep. Seeds draw the size and the fsync, unless the row sets them."""
+    """The job of one sweep. Each seed draws the number of validators and the fsync time at random,
+    unless the row sets them."""
     fixed_size, fixed_disk = "validators" in row, not {"disk", "disk.fsync"}.isdisjoint(row)
     return job_for(_explorable(base, observer), plan, fixed_size=fixed_size, fixed_disk=fixed_disk)
 
@@ -99,6 +108,7 @@ def _shrinking_time_s(so_far: Sweep, plan: Plan, limit_s: float) -> float:
 
 
 def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
+    """Adapts a scenario for a sweep, and tells the observer what that changes."""
     loaded = for_full_runs(loaded, lambda text: observer.note(f"note: {text}"))
     base = explorable(loaded)
     if base is not loaded:
@@ -124,14 +134,14 @@ def _search(
         observer.note(f"Running {job.base.name} as it is, and then under up to {attacks}.")
     search = Search(job)
     with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
-        _, found = _sweep(search.job, row, plan, executor, jobs, observer, search)
+        _, progress = _sweep(search.job, row, plan, executor, jobs, observer, search)
     shrink_s = left_s() if plan.shrink else 0
-    worst = worst_of(search, found, folder_of(plan.out, job), shrink_s, observer)
-    found.findings.add(search.failures)
-    found.failures = min(found.failures + len(search.failures), max(1, found.runs))
+    worst = worst_of(search, progress, folder_of(plan.out, job), shrink_s, observer)
+    progress.findings.add(search.failures)
+    progress.failures = min(progress.failures + len(search.failures), max(1, progress.runs))
     untried = tuple(name for name in search.attacks.methods if name not in search.tried)
-    result = report(job, plan.first, row, found)
-    return msgspec.structs.replace(result, worst=worst, never_seen=untried), found
+    result = report(job, plan.first, row, progress)
+    return msgspec.structs.replace(result, worst=worst, never_seen=untried), progress
 
 
 def _sweep(
@@ -143,6 +153,7 @@ def _sweep(
     observer: Observer,
     search: Search | None = None,
 ) -> tuple[SweepReport, Sweep]:
+    """Runs one sweep. Returns its report, and the raw tallies from which that was made."""
     first, last, out = plan.first, plan.last, plan.out
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
@@ -156,20 +167,20 @@ def _sweep(
     limit_s, reserved_s = left_s(), 0.0
     with closing(journal), observer.watching_sweep(title, last - first) as show:
 
-        def tell(found: Sweep) -> None:
+        def on_progress(progress: Sweep) -> None:
             nonlocal reserved_s
-            show(found)
+            show(progress)
             if plan.limit_s is not None:  # no time may be left after the sweep
-                for group in found.findings.groups:
+                for group in progress.findings.groups:
                     Saver(job, out, observer).record(group)
-                needed_s = _shrinking_time_s(found, plan, limit_s)
+                needed_s = _shrinking_time_s(progress, plan, limit_s)
                 shorten_limit(needed_s - reserved_s)
                 reserved_s = needed_s
 
-        found = sweep(
-            job, first, last, executor, jobs=jobs, journal=journal, tell=tell, search=search
+        progress = sweep(
+            job, first, last, executor, jobs=jobs, journal=journal, tell=on_progress, search=search
         )
-    return report(job, first, row, found), found
+    return report(job, first, row, progress), progress
 
 
 def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
@@ -204,7 +215,9 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
 
 
 def _groups_to_save(done: SweepReport) -> list[Group]:
-    """Each error is a bug of its own, whereas one bug may violate many properties."""
+    """Selects all groups of exceptions, and the first ``SAVED`` groups of violations."""
+    # Each exception is a bug of its own, whereas one bug may violate many properties.
+    # ``recorded_by`` names the earlier version that found a failure which hasn't been repeated.
     repeatable = [group for group in done.groups if not group.recorded_by]
     errors = [group for group in repeatable if group.kind == "error"]
     return errors + [group for group in repeatable if group.kind != "error"][:SAVED]
@@ -220,7 +233,7 @@ def _save_failures(
         saver = Saver(job, plan.out, observer)
         for group in done.groups:
             if group.recorded_by:
-                saver.confirm(group)
+                saver.confirm(group)  # clears ``recorded_by`` if the failure repeats
             if group.recorded_by:
                 observer.note(
                     f"The violation of {group.check} in seed {group.seed} stands as version "
@@ -241,7 +254,7 @@ def _save_failures(
 
 
 def _saved(
-    job: Job, done: SweepReport, found: Sweep, plan: Plan, observer: Observer
+    job: Job, done: SweepReport, progress: Sweep, plan: Plan, observer: Observer
 ) -> SweepReport:
     """Saves a sweep's first runs without a verdict and, if ``plan`` asks for it, one regression
     for each failure group."""
@@ -254,9 +267,9 @@ def _saved(
             keep_regression(observer, small, group.check, f"{origin}: {group.detail}")
     undecided: list[str] = []
     with suppress(Abandoned):
-        for seed in found.undecided[:UNDECIDED_SAVED]:
+        for seed in progress.undecided[:UNDECIDED_SAVED]:
             if not undecided or left_s() > 0:
-                toml = found.undecided_scenarios.get(seed, "")
+                toml = progress.undecided_scenarios.get(seed, "")
                 undecided.append(saver.run_folder(scenario_of(job, seed, toml)))
     if is_interrupted():
         code = decisive((ExitCode(done.exit_code), ExitCode.INTERRUPTED))

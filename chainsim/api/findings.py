@@ -1,4 +1,10 @@
-"""Saves and shrinks what a sweep found: failures, and runs that ended without a verdict."""
+"""Saves and shrinks what a sweep found: failures, and runs that ended without a verdict.
+
+A *sweep* runs a scenario under random faults, and collects similar failures in a ``Group``. To
+*shrink* a failure is to find a smaller scenario that still fails. Some failures come from a
+standalone ledger, without network or consensus (``ledger_only``). ``checkpoint`` raises
+``Abandoned`` once the time limit is over, and ``grace`` allows a little time beyond it.
+"""
 
 from __future__ import annotations
 
@@ -97,7 +103,8 @@ class Saver:
         return run_folder(scenario, self._out, self._job.further, progress, gives_up=True)
 
     def confirm(self, group: Group) -> None:
-        """Clear ``recorded_by`` if a group's first failure repeats, so that it can be saved."""
+        """Run again a failure that an earlier version (``recorded_by``) left in the journal. If it
+        repeats, clear ``recorded_by``, so that the group can be saved."""
         scenario = rebuilt(group.scenario, group.recorded_by)
         if scenario is None:
             scenario = scenario_of(self._job, group.seed)
@@ -111,7 +118,7 @@ class Saver:
 
     def record(self, group: Group) -> None:
         """Save the first run of a group of similar failures, unless it is already saved or only
-        recorded. If there is no time to run it again, save its scenario."""
+        known from an earlier version. If there is no time to run it again, save its scenario."""
         if group.run_dir or group.repeat or group.recorded_by:
             return
         scenario = self.scenario_of(group)
@@ -132,10 +139,10 @@ class Saver:
         checkpoint()
         scenario, observer = self.scenario_of(group), self._observer
         run = run_on_ledger if group.ledger_only else None
-        with observer.watching_shrink() as tell:
+        with observer.watching_shrink() as on_step:
             try:
                 start = as_script(scenario) if group.ledger_only else scenario
-                small = shrink(start, group.check, limit_s=limit_s, run=run, tell=tell)
+                small = shrink(start, group.check, limit_s=limit_s, run=run, tell=on_step)
             except NothingFails:
                 if is_external(scenario.consensus.protocol):
                     observer.note(
@@ -152,16 +159,17 @@ class Saver:
                     group.run_dir, group.repeat = self.run_folder(small.scenario), ""
                 else:
                     needs = needed_for(failure, small.scenario)
+        # ``group.repeat`` is the command that repeats a failure which has no run folder.
         target = Path(group.run_dir) / SMALLEST
         if group.repeat:
             target = self._file(group, scenario, f"-{SMALLEST}")
             group.repeat = self._command(group, target, small.scenario)
         on_ledger = group.ledger_only and group.repeat
-        line = on_ledger or _continuation(small, target, observer)
-        _write(small, target, line)
+        resume_command = on_ledger or _continuation(small, target, observer)
+        _write(small, target, resume_command)
         group.shrunk, group.shrunk_failure = target.as_posix(), as_told(failure, small.scenario)
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
-        lines += (f"It also needs {each}." for each in needs)
+        lines += (f"It also needs {condition}." for condition in needs)
         further = []
         for found in small.outcome.found:  # the sweep's report shows the failure itself
             texts = found.others if found is failure else (found.detail, *found.others)
@@ -170,7 +178,7 @@ class Saver:
             lines += "Further findings:", *further
         observer.note("\n".join(lines))
         if not small.complete:
-            observer.note(f"Shrinking reached its limit. Continue with: {line}")
+            observer.note(f"Shrinking reached its limit. Continue with: {resume_command}")
 
     def _file(self, group: Group, scenario: Scenario, ending: str) -> Path:
         """The path for a scenario of a failure group that has no run folder."""
@@ -212,7 +220,7 @@ def run_folder(
 
 def _with_time_for_steps(scenario: Scenario) -> Scenario:
     """Lengthen the scenario so that a network has time for every step of its scripts."""
-    steps = sum(len(each.steps) for each in scenario.workload if isinstance(each, Script))
+    steps = sum(len(load.steps) for load in scenario.workload if isinstance(load, Script))
     return replace(scenario, duration=scenario.duration + steps * STEP_US)
 
 
@@ -229,6 +237,7 @@ def _write(small: Shrunk, target: Path, continuation: str) -> None:
 
 
 def _continuation(small: Shrunk, target: Path, observer: Observer) -> str:
+    """The command that resumes shrinking the scenario in ``target``."""
     file = shell.quote(as_argument(target))
     options = f"--check {small.check}" + ("" if target.name == SMALLEST else f" -o {file}")
     options += flag(small.scenario.consensus.protocol)

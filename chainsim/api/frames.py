@@ -17,14 +17,20 @@ def as_csv(frame: Any) -> str:
     table = frame.reset_index(allow_duplicates=True) if has_index else frame
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(" ".join(map(str, it)) if isinstance(it, tuple) else it for it in table.columns)
-    rows, gaps = (it.itertuples(index=False, name=None) for it in (table, table.isna()))
+    # The name of a column with several levels is a tuple.
+    writer.writerow(
+        " ".join(map(str, name)) if isinstance(name, tuple) else name for name in table.columns
+    )
+    rows, gaps = (source.itertuples(index=False, name=None) for source in (table, table.isna()))
     for row, missing in zip(rows, gaps, strict=True):
-        writer.writerow("" if gap else _cell(it) for it, gap in zip(row, missing, strict=True))
+        writer.writerow(
+            "" if gap else _cell(value) for value, gap in zip(row, missing, strict=True)
+        )
     return text.getvalue()
 
 
 def _cell(value: Any) -> str:
+    """Formats a value as a data file has it; a decimal number gets no exponent."""
     if isinstance(value, datetime.timedelta):
         return f"{value // datetime.timedelta(microseconds=1)}us"
     if isinstance(value, datetime.datetime):

@@ -1,4 +1,9 @@
-"""The functions that ``chainsim`` exports for many runs. They follow the rules of ``run.py``."""
+"""The public functions that make many runs: ``vary``, ``attack``, ``stress`` and ``sweep``.
+
+Each checks its arguments, and does the work of one command of the command line. ``Source`` is a
+scenario in any accepted form, such as a name or a path. A ``Point`` is one combination of varied
+settings, as ``path=value`` strings. Invalid arguments raise ``Refused``.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +83,8 @@ def vary(
         whole_number("jobs", jobs, MAX_JOBS),
     )
     varied = {path: _choices(path, choices) for path, choices in values.items()}
-    given = {f"{path}={text}": it for path in varied for text, it in varied[path].items()}
+    # The result's table shows the caller's own values instead of their texts.
+    given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
     fixed, read = overrides(settings), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
@@ -88,7 +94,7 @@ def vary(
         )
 
     def result() -> Variation:
-        if variants.figure is None:
+        if variants.figure is None:  # no figure ranks the runs, so this is no stress test
             return Variation(runs.rows, given)
         name = loading.argument_for(scenario)
         start, is_seeded = f"chainsim run {shell.quote_path(name)}", seed is not None or seeds > 1
@@ -278,14 +284,14 @@ def sweep(
 
 def _choices(path: str, choices: object) -> dict[str, object]:
     """Maps the text of each value of a varied setting to that value."""
-    found = {}
+    by_text = {}
     if isinstance(choices, str) and is_range(path, choices):
         choices = choices.split(",")
     if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
-        found = {as_text(choice, path): choice for choice in choices}
-    if not found:
+        by_text = {as_text(choice, path): choice for choice in choices}
+    if not by_text:
         raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
-    return found
+    return by_text
 
 
 def _attackers(attackers: int | Iterable[str] | None) -> str | None:

@@ -1,5 +1,7 @@
 """Writes results as JUnit XML, in the dialect that Jenkins, GitLab and GitHub's actions read.
 
+A run, or a *sweep* (many runs under random faults), becomes a test suite. Its cases are the
+*checks* (built-in properties, such as agreement) and the *expectations* that its scenario states.
 A case passes only if it was judged and holds. One without a verdict is skipped, and so is a
 violation that the scenario expects or ignores.
 """
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
 
 Status = Literal["passed", "failure", "error", "skipped"]
 _COUNTS: Final[dict[Status, str]] = {"failure": "failures", "error": "errors", "skipped": "skipped"}
+"""Status -> the XML attribute that counts it."""
 
 
 class Case(NamedTuple):
@@ -55,7 +58,9 @@ def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
     cases = [_check(check, expect) for check in summary.checks]
     cases += [_expectation(line, summary) for line in summary.expectations]
     if summary.ended == "interrupted":
-        violated = {f"check {it.name}" for it in summary.checks if it.kind != "coverage"}
+        # Only a violation counts in an unfinished run. A coverage check says that something should
+        # happen at some time, so it might still have passed.
+        violated = {f"check {check.name}" for check in summary.checks if check.kind != "coverage"}
         cases = [
             case
             if case.status == "failure" and case.name in violated
@@ -68,7 +73,7 @@ def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
 
 
 def _money(money: Settlements) -> Iterator[str]:
-    """A line for each asset, with what was due and what became of it."""
+    """Yields a line for each asset, with the settlements that were due and their outcomes."""
     for line in money.totals:
         outcomes = ", ".join(words for _, words in wording.outcomes(money, line))
         yield f"{line.due.count:,} due ({wording.value(money, line.due, line.asset)}): {outcomes}"
@@ -95,6 +100,7 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
         return Case(name, "skipped", f"untested, because {UNTESTED_LIMIT}: {message}")
     if line.missed:
         return Case(name, "skipped", f"missed, which doesn't fail the run: {message}")
+    # ``expect.sometimes`` proves nothing if none of its coverage checks was judged.
     is_vacuous = line.name == "sometimes" and not any(
         check.judged for check in summary.checks if check.kind == "coverage"
     )
@@ -104,8 +110,11 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
 def of_rows(
     name: str, rows: Sequence[RunRow], planned: int = 0, *, is_interrupted: bool = False
 ) -> Suite:
-    """A JUnit suite with a case for each run of ``run --vary``, and an error if an interruption
-    left fewer runs than were ``planned``, or screened ones unconfirmed."""
+    """A JUnit suite with a case for each run of ``run --vary``.
+
+    It has an error if an interruption left fewer runs than were ``planned``, or came before full
+    runs had confirmed the quick estimates (*screening*).
+    """
     cases = [_row(row) for row in rows]
     if len(rows) < planned:
         message = f"interrupted: only {len(rows):,} of {planned:,} runs are included"
@@ -158,12 +167,14 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
 
 
 def _kind(report: SweepReport, kind: str) -> Case:
+    """The case for one kind of property, such as safety or liveness, over all runs of a sweep."""
     if report.failures_by_kind.get(kind):
         return Case(kind, "failure", _findings(report, kind))
     if ("safety" if kind == "money" else kind) in report.not_judged:
         return Case(kind, "skipped", "not judged: the scenario allows a violation")
     if report.interrupted:
         return Case(kind, "skipped", f"the sweep stopped after {report.runs} seeds")
+    # A run that raised an exception judged nothing.
     unjudged = report.failures_by_kind.get("error", 0)
     undecided = len(report.undecided_seeds) if kind == "liveness" else 0
     unjudged += max(undecided, report.unjudged_by_kind.get(kind, 0))
@@ -193,7 +204,9 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
     del root.attrib["skipped"]  # Jenkins' schema allows it only on a suite
     for suite, name in zip(suites, _distinct(suite.name for suite in suites), strict=True):
         element = ElementTree.SubElement(root, "testsuite", {"name": name, **_totals([suite])})
-        for case, title in zip(suite.cases, _distinct(it.name for it in suite.cases), strict=True):
+        for case, title in zip(
+            suite.cases, _distinct(each_case.name for each_case in suite.cases), strict=True
+        ):
             child = ElementTree.SubElement(
                 element, "testcase", classname=name, name=title, time="0"
             )
@@ -209,10 +222,10 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
 
 
 def _totals(suites: Sequence[Suite]) -> dict[str, str]:
-    found = Counter(case.status for suite in suites for case in suite.cases)
+    by_status = Counter(case.status for suite in suites for case in suite.cases)
     return {
-        "tests": str(found.total()),
-        **{name: str(found[status]) for status, name in _COUNTS.items()},
+        "tests": str(by_status.total()),
+        **{name: str(by_status[status]) for status, name in _COUNTS.items()},
         "time": f"{sum(suite.wall_s for suite in suites):.3f}",
     }
 

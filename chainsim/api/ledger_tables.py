@@ -1,7 +1,8 @@
-"""Reads the tables of a run's ``chain.sqlite``, which the exports read too, and names their units.
+"""Turns the database of a run, ``chain.sqlite``, into the tables of ``chainsim.Run``.
 
-Each amount appears as ``_minor``, an integer as in the exports, and as ``_major``, an exact
-``Decimal``. For a security that is its face value; for a commodity or an unknown asset it is None.
+Each amount appears in two columns. ``_minor`` is an integer in the smallest unit, such as cents.
+``_major`` is an exact ``Decimal`` in whole units: for a security its face value, and for a
+commodity or an unknown asset None. A *partition* is a part of a balance, such as the free one.
 """
 
 from __future__ import annotations
@@ -57,6 +58,7 @@ class Ledger:
         rows = self._read(queries.postings)
         return Table.of(
             (*head, "delta_minor", "delta_major"),
+            # A row ends with (asset, partition, change).
             ((*row[:-1], *self._amount(row[-1], row[-3])) for row in rows),
         )
 
@@ -65,6 +67,7 @@ class Ledger:
         rows = self._read(balances_with_freezes)
         return Table.of(
             ("account", "asset", "partition", *_AMOUNT, "freeze", "country"),
+            # A row is (account, asset, partition, amount, freeze, country).
             ((*row[:3], *self._amount(row[3], row[1]), *row[4:]) for row in rows),
         )
 
@@ -85,6 +88,7 @@ class Ledger:
                 cash = (*self._amount(amount, currency), currency)
                 day = due and datetime.date.fromisoformat(due)
                 split = (*self._amount(tax, currency), *self._amount(net, currency))
+                # ``quantity`` counts a commodity's unit, or else the face value of a security.
                 places = places_of(unit, {}) if unit in COMMODITY_UNITS else self._places.get(unit)
                 major = None if places is None else Decimal(f"{quantity}E-{places}")
                 yield (*row[: len(head)], *cash, quantity, day, *rest, *split, major, unit)
@@ -94,12 +98,15 @@ class Ledger:
         return Table.of((*head, *middle, *tail, *last), converted())
 
     def settlements(self) -> Table:
-        """One row per movement of value, and per holder of a payment to many."""
+        """One row per movement of value; a payment to many holders has a row for each."""
         stored = self.table("settlements")
         # Releases without this column had no urgent payments.
         stored["urgent"] = [bool(flag) for flag in stored.get("urgent", [0] * len(stored))]
         cash, delivered = stored["currency"], stored["delivery_asset"]
-        valued = [it or series for it, series in zip(cash, stored["series"], strict=True)]
+        # A value is in the currency of the cash leg or, without one, in the security's own unit.
+        valued = [
+            currency or series for currency, series in zip(cash, stored["series"], strict=True)
+        ]
         return self._with_units(
             stored, amount=cash, quantity=delivered, tax=cash, baseline_value=valued
         )
@@ -140,15 +147,17 @@ class Ledger:
         if not stored:
             raise not_recorded(name)
         table = Table.of(columns or stored, self._rows(name, columns))
-        for column in [it for it in table if it.endswith("_at")]:
-            table[column] = [it and _local(it) for it in table[column]]
+        for column in [heading for heading in table if heading.endswith("_at")]:
+            table[column] = [stamp and _local(stamp) for stamp in table[column]]
         return table
 
     def log(self) -> Table:
-        """The rows of the payment log that the run replayed; empty if it replayed none."""
+        """The rows of the user's payment log that the run replayed; empty if it replayed none."""
         fields = LogLine.__struct_fields__
         cash, face = fields.index("amount"), fields.index("quantity")
         quantity = ("quantity_minor", "quantity_major")
+        # The cash amount and the face amount are each followed by their asset. Both are split into
+        # minor and major units, and the third field becomes a date.
         rows = self._rows("log", fields) if self._columns("log") else ()
         return Table.of(
             (*fields[:cash], *_AMOUNT, "currency", *quantity, *fields[face + 1 :]),
@@ -183,7 +192,8 @@ class Ledger:
         except (msgspec.MsgspecError, RecursionError):
             body = {}
         sides = (
-            it if isinstance(it := body.get(key), str) else None for key in ("source", "target")
+            account if isinstance(account := body.get(key), str) else None
+            for key in ("source", "target")
         )
         match body.get("amount"):
             case {"asset": str(asset), "amount": int(minor)} if not isinstance(minor, bool):
@@ -202,7 +212,8 @@ class Ledger:
         """The decimal places of each currency, and of each security's face value."""
         with without_users_code():  # the units don't depend on the protocol
             genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
-        series = [(it.id, it.instrument, it.currency) for it in genesis.series]
+        series = [(spec.id, spec.instrument, spec.currency) for spec in genesis.series]
+        # Add the series that transactions defined after the genesis.
         for body in self._read(queries.defined_series):
             series.append((body["id"], body["instrument"], body.get("currency", PKR)))
         units = {code: code for code in genesis.currencies}
@@ -211,6 +222,7 @@ class Ledger:
 
 
 def _local(stamp: str) -> datetime.date:
+    """Parses a stored local date, or a date with a time."""
     return (datetime.datetime if " " in stamp else datetime.date).fromisoformat(stamp)
 
 

@@ -1,4 +1,8 @@
-"""Loads a scenario from any kind of source, for the API, the command line and the test kit."""
+"""Loads a scenario from any kind of source, for the API, the command line and the test kit.
+
+A scenario may name an *external protocol*: a command that chainsim starts as a process. A file
+alone must never start one, so such a scenario runs only if the user names the command too.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_toml
 
 PLAIN_BASE: Final = "explore-protocol"
-"""The shipped scenario whose plain requests suit any protocol."""
+"""The built-in scenario whose simple workload suits any protocol."""
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, object] | Scenario
 """A shipped scenario's name, a file, TOML text, the same fields as a dict, or a loaded scenario."""
@@ -49,10 +53,10 @@ def load(
     user who can end it. ``report`` receives a summary of each data file, and warnings. ``stored``
     is for a run folder's file.
     """
-    named = [] if command is None else [commands.setting(command)]
+    command_setting = [] if command is None else [commands.setting(command)]
     to_end = to_run and not is_watched
     try:
-        changes = [*named, *commands.resolved(overrides)]
+        changes = [*command_setting, *commands.resolved(overrides)]
         scenario = _loaded(source, changes, seed, report, stored=stored, to_end=to_end)
     except ScenarioErrors as errors:
         raise Refused(listed(errors)) from None
@@ -97,8 +101,8 @@ def _generated(load_text: Callable[[str, str], Scenario], text: str, name: str) 
     """Loads generated scenario text; errors omit line numbers, since the user never saw it."""
     try:
         return load_text(text, name)
-    except ScenarioErrors as found:
-        errors = (msgspec.structs.replace(error, line=None) for error in found.errors)
+    except ScenarioErrors as invalid:
+        errors = (msgspec.structs.replace(error, line=None) for error in invalid.errors)
         raise ScenarioErrors(name, errors) from None
 
 
@@ -114,8 +118,11 @@ def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = Fa
 
 
 def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
-    """The scenario itself or, if it has a schedule, its network without the steps. ``say`` then
-    gets a note. Raises ``Refused``."""
+    """Adapts a scenario for full runs, which have a ledger and clients. Raises ``Refused``.
+
+    Only a scenario with a *schedule*, a fixed list of events for the protocol alone, needs that. It
+    keeps its network and loses the schedule, and ``say`` gets a note.
+    """
     if scenario.schedule is None:
         return scenario
     say(
@@ -127,7 +134,7 @@ def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
     network = msgspec.structs.replace(
         scenario,
         schedule=None,
-        title="",  # it and the description tell of the steps
+        title="",  # the title and the description are about the schedule
         description="",
         workload=base.workload,
         duration=max(scenario.duration, base.duration),

@@ -1,5 +1,8 @@
-"""``chainsim.Node`` for type checkers. The package ``chainsim`` names its API only through here
-and the neighbouring modules, so that any layer may import it for its version."""
+"""Re-exports ``Node``, the base class of users' own protocols, for type checkers.
+
+The top-level package ``chainsim`` takes all its public names from ``chainsim.api``. The import
+rules then need only one exception to let any layer import that package for its version.
+"""
 
 from chainsim.users_protocols.external.node import Node
 

@@ -1,4 +1,9 @@
-"""Sends transactions to a deployed network, and reads from it (docs/guides/real-nodes.md)."""
+"""Sends transactions to a deployed network, and reads from it (docs/guides/real-nodes.md).
+
+A *party* is an institution, such as a bank, whose keys are in a folder that ``chainsim deploy``
+made. An ``Order`` is a validated transaction that is ready to be sent. A *reference* is the
+sender's own name for a transaction; the ledger executes each reference at most once.
+"""
 
 from __future__ import annotations
 
@@ -79,6 +84,8 @@ class _DeployedParty(GivesHints):
                 remedy = "For a party that has joined later, give the full id of its account"
             raise Refused(f"{error.field}: {error}\n{remedy}") from None
         asset = money.asset
+        # The first version of the ledger's rules didn't know the decimal places of these
+        # currencies.
         if asset in LATER_CODES and not self._folder.spec.genesis.rules.currency_decimals:
             raise Refused(f"pay: rules version 1 counts {asset} in minor units; {otherwise}")
         body = {"source": source, "target": target, "amount": money}
@@ -97,6 +104,7 @@ class _DeployedParty(GivesHints):
         )
 
     def _account(self, account: str | None) -> str:
+        """The given account or, by default, the party's own in the chain's main currency."""
         if account is not None:
             return account
         try:
@@ -176,24 +184,28 @@ class Party(_DeployedParty):
         return answer
 
     def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
+        """Sends ``orders`` in this thread's turn; with None, only waits for pending requests."""
         _refuse_inside_trio()
         _warn(orders or ())
-        others = [Folder(Path(other)) for other in cosigners]
+        cosigner_folders = [Folder(Path(other)) for other in cosigners]
         turns = turns_of(self._folder.path)
-        own = turns.own()
-        choose_call = partial(turns.choose_call, own)
+        this_thread = turns.own()
+        choose_call = partial(turns.choose_call, this_thread)
         send = partial(submit, on_result=turns.count_answer, choose_call=choose_call)
         try:
             with turns.turn(self._timeout_us):
-                client = send(self._folder, orders, others, self._timeout_us, signals=False)
+                client = send(
+                    self._folder, orders, cosigner_folders, self._timeout_us, signals=False
+                )
         except NoTurn:
+            # Other threads kept the folder until the time-out, so nothing was sent.
             if orders is None:
                 raise
-            own.unsent = [outcomes.unsent(order) for order in orders]
-            return own.unsent
+            this_thread.unsent = [outcomes.unsent(order) for order in orders]
+            return this_thread.unsent
         if client.failure is not None:
             raise client.failure
-        results = own.unsent or client.results
+        results = this_thread.unsent or client.results
         if client.intents.last_call and not results:
             raise Refused(
                 "wait: another thread made the last submission, and this one has made none. "
@@ -264,8 +276,8 @@ class AsyncParty(_DeployedParty):
 
     async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
         _warn(orders)
-        others = [Folder(Path(other)) for other in cosigners]
-        return await self._connected().send(orders, others, self._timeout_us)
+        cosigner_folders = [Folder(Path(other)) for other in cosigners]
+        return await self._connected().send(orders, cosigner_folders, self._timeout_us)
 
     def _connected(self) -> SharedClient:
         _require_trio()

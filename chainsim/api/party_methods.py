@@ -1,4 +1,8 @@
-"""The groups in which an error lists the methods of a party, simulated or deployed."""
+"""Groups the methods of a party (a bank or other institution), simulated or deployed.
+
+If a user calls a method that doesn't exist, the error lists the real ones under these headings.
+``BUSINESS`` has the actions with assets, such as ``pay``; ``GOVERNANCE`` changes who takes part.
+"""
 
 from typing import Final
 

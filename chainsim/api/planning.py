@@ -1,4 +1,9 @@
-"""The planning functions that ``chainsim`` exports. Invalid input raises ``Refused``."""
+"""The public functions for planning a network: ``seats``, ``costs`` and ``capacity``.
+
+A *seat* is a place in the validator set. Invalid input raises ``Refused``.
+``temporary_permissions`` lets the ``command`` of an external protocol run only during the call that
+names it.
+"""
 
 from __future__ import annotations
 
@@ -47,13 +52,16 @@ def seats(
     """
     if isinstance(move, Mapping):
         move = [f"{id_}:{city}" for id_, city in move.items()]
-    changes = ([it] if isinstance(it, str) else list(map(str, it)) for it in (add, remove, move))
+    changes = (
+        [change] if isinstance(change, str) else list(map(str, change))
+        for change in (add, remove, move)
+    )
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command, to_run=False)
-        found = Seats(loaded, *changes)
-    for warning in found.warnings:
+        result = Seats(loaded, *changes)
+    for warning in result.warnings:
         warn(warning)
-    return found
+    return result
 
 
 @explains_mistakes
@@ -74,7 +82,8 @@ def costs(
     The result's ``report`` has the fields of ``--json``. It also has its ``assumptions``, and the
     ``total`` of all years.
     """
-    volume = None if trades is None else f"{trades}{'/day' * isinstance(trades, Integral)}"
+    unit = "/day" if isinstance(trades, Integral) else ""
+    volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
         loaded = loading.for_full_runs(loaded, warn)
@@ -114,11 +123,12 @@ def capacity(
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     fixed, ends = overrides(settings), (as_text(low, path), as_text(high, path))
 
-    def load(own: int | None, point: Point) -> Scenario:
-        chosen = seed if own is None else own
+    def load(trial_seed: int | None, point: Point) -> Scenario:
+        chosen = seed if trial_seed is None else trial_seed
         return loading.load(scenario, (*fixed, *point), chosen, command=command, to_run=True)
 
     with commands.temporary_permissions():
+        # Load once here, so that warnings are issued once and not for every trial.
         load_with_warnings(scenario, (*fixed, f"{path}={ends[0]}"), seed, command)
         return search(
             load, path, ends, limit, seeds=seeds, jobs=jobs, burst=burst, limit_s=time_limit_s(time)

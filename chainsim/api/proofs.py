@@ -1,4 +1,8 @@
-"""Proves what was found by browsing the folder of a run or a validator."""
+"""Makes the proof of ``chainsim show --proof``, from the folder of a run or a validator.
+
+The proof is about a transaction, an account or an asset that the user has looked up. It leads to a
+*checkpoint*, a state that a quorum has signed, so anybody with the genesis can verify it offline.
+"""
 
 from __future__ import annotations
 
@@ -16,19 +20,20 @@ from nodes.ledger.genesis import Genesis
 
 
 def prove(
-    folder: Path, found: values.Shown, progress: Progress | None = None
+    folder: Path, shown: values.Shown, progress: Progress | None = None
 ) -> tuple[MadeProof, list[str]]:
-    """A proof, and what its maker should know about it. Raises ``Refused`` and ``Damage``."""
+    """Returns a proof of ``shown``, and caveats for the user. Raises ``Refused`` and ``Damage``."""
     with block_source(folder) as source:
-        subject = _subject(found, source.origin.genesis)
-        further = {}
+        subject = _subject(shown, source.origin.genesis)
+        extra_checkpoints = {}
         if is_validator(folder):
             from chainsim.processes.deployed.stored_chain import StoredChain, journal_checkpoints
 
-            # Without them, a proof needs every header up to the validator's last checkpoint.
+            # Without the checkpoints in the validator's own records, a proof needs every header
+            # up to its last checkpoint.
             assert isinstance(source, StoredChain)
-            further = journal_checkpoints(source.folder)
-        made = make_proof(source, subject, further, progress)
+            extra_checkpoints = journal_checkpoints(source.folder)
+        made = make_proof(source, subject, extra_checkpoints, progress)
     notes = []
     if made.is_outdated:
         notes.append(
@@ -39,31 +44,37 @@ def prove(
         notes.append("This may be out of date: the folder lacks some later blocks.")
     if fork := fork_note(stored_summary(folder)):
         notes.append(f"{fork} Another branch may prove the opposite, and no proof shows that.")
+    # Keys that derive from a simulation's seed are no secret, so the proof is only a demonstration.
     if source.origin.is_seeded:
         notes.append(wording.DEMONSTRATION)
     return made, [*notes, wording.DISCLOSURE]
 
 
-def _subject(found: values.Shown, genesis: Genesis) -> Subject:
-    match found:
+def _subject(shown: values.Shown, genesis: Genesis) -> Subject:
+    """The fact to prove about ``shown``. Raises ``Refused`` unless there is exactly one."""
+    match shown:
         case values.Transaction(height=int(height), position=int(position)):
             return Subject(height, position)
         case values.Transaction():
-            raise Refused(f"{found.id} is in no block of this chain, so nothing proves it")
-        case values.Account() if not found.statements:
-            if found.owner not in (None, found.id):
+            raise Refused(f"{shown.id} is in no block of this chain, so nothing proves it")
+        case values.Account() if not shown.statements:
+            if shown.owner not in (None, shown.id):
                 # The account was never used, so it is unknown which asset the user has in mind.
                 assets = (*genesis.currencies, *(series.id for series in genesis.series))
-                return Subject(holdings=tuple((found.id, asset) for asset in assets))
-            raise Refused(f"{found.id} has no holdings to prove; name an account")
+                return Subject(holdings=tuple((shown.id, asset) for asset in assets))
+            raise Refused(f"{shown.id} has no holdings to prove; name an account")
         case values.Account():
-            return Subject(holdings=tuple((each.account, each.asset) for each in found.statements))
+            return Subject(
+                holdings=tuple(
+                    (statement.account, statement.asset) for statement in shown.statements
+                )
+            )
         case values.Asset():
-            return Subject(asset=found.id)
+            return Subject(asset=shown.id)
         case values.Block() | values.Transactions():
-            names = [entry.id for entry in found.transactions]
+            names = [entry.id for entry in shown.transactions]
         case values.Matches():
-            names = [match.name for match in found.matches]
+            names = [match.name for match in shown.matches]
         case _:
             names = []
     choice = f"; choose from {', '.join(first_few(names))}" if names else ""

@@ -1,4 +1,9 @@
-"""The results of many runs: a variation of settings and a sweep."""
+"""The results of ``chainsim.vary`` and ``chainsim.sweep``, which each make many runs.
+
+A *variation* runs each combination of some settings; a ``Point`` is one combination, and a
+``RunRow`` has the figures of one run. A *screened* row is a quick estimate, without an exit code. A
+*sweep* runs one scenario under random faults.
+"""
 
 from __future__ import annotations
 
@@ -36,24 +41,30 @@ class Variation(Outcome):
         """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
         With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
 
+        # Every row gets a column for each varied setting, which is None where its run lacks it.
         paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
 
         def settings(point: Point) -> dict[str, object]:
-            own = {parse_setting(it).path: values.get(it, parse_setting(it).value) for it in point}
-            return paths | own
+            chosen = {
+                parse_setting(setting).path: values.get(setting, parse_setting(setting).value)
+                for setting in point
+            }
+            return paths | chosen
 
-        rows, further = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
+        rows, ranking_cells = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
         self.rows: Final = tuple(rows)
         self.ranked_by: Final = ranking and ranking.figure
         """The figure by which the runs are ranked; None if they are in the order of the values."""
         lines = []
-        for row, usual, cells in zip(rows, csv_lines(rows), further, strict=True):
+        for row, usual, cells in zip(rows, csv_lines(rows), ranking_cells, strict=True):
             given, line = settings(row.point), usual | cells
-            lines.append({_with_unit(name): given.get(name, it) for name, it in line.items()})
-        self.table: Final = Table.of(tuple(lines[0]), (tuple(it.values()) for it in lines))
+            lines.append({_with_unit(name): given.get(name, value) for name, value in line.items()})
+        self.table: Final = Table.of(tuple(lines[0]), (tuple(line.values()) for line in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
         medians = [settings(point) | _medians(runs) for point, runs in by_point(rows).items()]
-        self.medians: Final = Table.of(tuple(medians[0]), (tuple(it.values()) for it in medians))
+        self.medians: Final = Table.of(
+            tuple(medians[0]), (tuple(line.values()) for line in medians)
+        )
         """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
         codes = [ExitCode(row.exit_code) for row in rows if row.exit_code is not None]
         self.exit_code = decisive(codes) if codes else ExitCode.INTERRUPTED
@@ -63,7 +74,7 @@ class Variation(Outcome):
         if missing := sum(row.verdict == "unmet" and not row.exit_code for row in rows):
             self.verdict += f"; an expectation is missed in {missing} more"
         harms = Counter(harm for row in rows for harm in row.money.harms)
-        self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
+        self.verdict += "".join(f"; {PHRASES[harm]} in {count}" for harm, count in harms.items())
         if ranking:
             self.verdict += f"; the worst by {ranking.figure} is {rows[0].title}"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)
@@ -86,9 +97,13 @@ class VariationInterrupted(KeyboardInterrupt):
 
 def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
     """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
-    found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.is_listed}
-    rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
-    medians = {_with_unit(name): it and it.value for name, it in found.items()}
+    figures = {
+        name: median_figure(name, runs) for name, metric in METRICS.items() if metric.is_listed
+    }
+    rising = " ".join(
+        sorted(name for name, figure in figures.items() if figure and figure.at_least)
+    )
+    medians = {_with_unit(name): figure and figure.value for name, figure in figures.items()}
     return {**medians, "rising": rising, "seeds_with_outage": seeds_down(runs)}
 
 
@@ -106,15 +121,24 @@ class Sweep(Outcome):
         self.exit_code = ExitCode(report.exit_code)
         aborted = [f"aborted: {report.lost}"] if report.lost else []
         self.verdict = "; ".join((headline(report), *aborted, *caveats(report)))
-        self.failures = tuple(f"seed {it.seed}: {it.check}: {it.detail}" for it in report.groups)
+        self.failures = tuple(
+            f"seed {group.seed}: {group.check}: {group.detail}" for group in report.groups
+        )
         self.table: Final = Table.of(
             ("check", "kind", "category", "runs", "seed", "faults", "detail", "run_dir", "shrunk"),
             (
                 (
-                    *(it.check, it.kind, it.category, it.count, it.seed, ", ".join(it.faults)),
-                    *(it.detail, it.run_dir or None, it.shrunk or None),
+                    *(
+                        group.check,
+                        group.kind,
+                        group.category,
+                        group.count,
+                        group.seed,
+                        ", ".join(group.faults),
+                    ),
+                    *(group.detail, group.run_dir or None, group.shrunk or None),
                 )
-                for it in report.groups
+                for group in report.groups
             ),
         )
         """One row per group of similar failures, with its first seed and that seed's run."""
@@ -122,10 +146,15 @@ class Sweep(Outcome):
             ("figure", "attackers", "evidence", "view_changes", "description", "file"),
             (
                 (
-                    *(it.effect.text, ", ".join(it.attackers), it.evidence, it.effect.view_changes),
-                    *(" ".join(it.description), it.file),
+                    *(
+                        attack.effect.text,
+                        ", ".join(attack.attackers),
+                        attack.evidence,
+                        attack.effect.view_changes,
+                    ),
+                    *(" ".join(attack.description), attack.file),
                 )
-                for it in (report.worst.attacks if report.worst else ())
+                for attack in (report.worst.attacks if report.worst else ())
             ),
         )
         """With ``worst``: one row per attack, worst first. ``report.worst`` has exact values."""

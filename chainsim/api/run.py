@@ -89,7 +89,11 @@ def run(
     if trace not in get_args(Level):
         raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
     given = {RATE: rate, DURATION: duration}
-    options = [f"{it}={as_text(value, it[2:])}" for it, value in given.items() if value is not None]
+    options = [
+        f"{option}={as_text(value, option[2:])}"
+        for option, value in given.items()
+        if value is not None
+    ]
     scenario = SANDBOX if scenario is None else scenario
     changes = (*options, *overrides(settings))
     with commands.temporary_permissions():
@@ -99,6 +103,8 @@ def run(
             with suppress(OSError):  # the copies are only for reference
                 loading.keep_inputs(Path(saved.summary.run_dir), scenario, changes)
             return saved
+        # The result reads its tables from files, so even an unsaved run needs a folder. That folder
+        # is deleted when the result is freed.
         scratch = Path(tempfile.mkdtemp(prefix="chainsim-"))
         try:
             unsaved = _run(loaded, inputs, scratch, "off", is_kept=False)
@@ -112,14 +118,16 @@ def run(
 def _run(
     scenario: Scenario, inputs: list[FileSummary], out: Path, trace: Level, *, is_kept: bool
 ) -> Run:
+    """Runs a scenario into a new folder under ``out``, and returns its result."""
     try:
-        if scenario.schedule is not None:
+        if scenario.schedule is not None:  # a fixed list of events, for the protocol alone
             summary, result = record_steps(scenario, out, trace)
         else:
             summary, played = record(scenario, out, trace)
             played.simulation.discard()
             result = played.result
     except RunFailed as failed:
+        # The caller gets the original exception instead of the wrapper.
         cause = failed.__cause__ or failed
         if is_kept:
             cause.add_note(f"Partial output is in {failed.folder}.")

@@ -1,4 +1,8 @@
-"""The result of a single run, and the base class of all results of the API."""
+"""``Run``, the result of a single run, and ``Outcome``, the base class of the API's results.
+
+A result shows itself as text in a terminal, and as HTML in Jupyter. A run with a *schedule* played
+a fixed list of events to the protocol alone, so it has no ledger, and its tables are empty.
+"""
 
 from __future__ import annotations
 
@@ -52,6 +56,7 @@ class Outcome(GivesHints):
         return self.verdict
 
     def _details(self) -> Table | None:
+        """The table that a notebook shows below the verdict, if any."""
         return None
 
     def _lead(self) -> str:
@@ -188,8 +193,15 @@ class Run(Outcome):
         return Table.of(
             ("name", "value", "unit", "at_least", "text", "definition"),
             (
-                (it.name, it.value, it.metric.unit, it.at_least, str(it), it.metric.meaning)
-                for it in self.summary.measured.values()
+                (
+                    figure.name,
+                    figure.value,
+                    figure.metric.unit,
+                    figure.at_least,
+                    str(figure),
+                    figure.metric.meaning,
+                )
+                for figure in self.summary.measured.values()
             ),
         )
 
@@ -208,14 +220,14 @@ class Run(Outcome):
             ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
             (
                 (
-                    it.from_us,
-                    it.until_us,
-                    it.length_us,
-                    it.is_over,
-                    it.origin.state,
-                    it.origin.cause,
+                    outage.from_us,
+                    outage.until_us,
+                    outage.length_us,
+                    outage.is_over,
+                    outage.origin.state,
+                    outage.origin.cause,
                 )
-                for it in summary.service.outages()
+                for outage in summary.service.outages()
             ),
         )
         return self._noted(table)
@@ -225,8 +237,8 @@ class Run(Outcome):
         """Each check's verdict: holds, violated, not judged or not applicable."""
         rows = []
         for check in counted(self.summary):
-            found = "violated" if not check.ok else "holds" if check.judged else check.abstention
-            rows.append((check.name, check.kind, found, check.detail))
+            verdict = "violated" if not check.ok else "holds" if check.judged else check.abstention
+            rows.append((check.name, check.kind, verdict, check.detail))
         return Table.of(("name", "kind", "verdict", "detail"), rows)
 
     def check(self, *names: str) -> None:
@@ -241,8 +253,8 @@ class Run(Outcome):
         if not names:
             super().check()
             warn_if_missed(self.summary.expectations)
-        if found := named_complaints(self.result or self.summary, self.scenario, names):
-            raise AssertionError("\n".join(found))
+        if unmet := named_complaints(self.result or self.summary, self.scenario, names):
+            raise AssertionError("\n".join(unmet))
         warn_if_unjudged(names, self.summary.checks)
 
     def _mark(self) -> str:
@@ -251,6 +263,7 @@ class Run(Outcome):
         return UNICODE.of(outcome_of(self.summary).tone)
 
     def _lead(self) -> str:
+        """The story of the fork, if the ledger forked."""
         from chainsim.report.terminal.fork import fork_text
         from chainsim.report.wording.story.facts import fork_account
 
@@ -263,6 +276,7 @@ class Run(Outcome):
         return f"{summary.scenario}{title}, seed {summary.seed}: {self.verdict}"
 
     def _details(self) -> Table:
+        """The settlements of each asset by outcome, then the main figures and the digest."""
         money = self.summary.money
         rows = [
             (
@@ -273,7 +287,7 @@ class Run(Outcome):
             for column in wording.HEADINGS
             if (part := line.part(column))
         ]
-        if rows and (limit := wording.SOURCES[money.source]):
-            rows.append(("note", limit))
-        rows += [(it.metric.label, str(it)) for it in self.summary.shown("is_listed")]
+        if rows and (caveat := wording.SOURCES[money.source]):
+            rows.append(("note", caveat))
+        rows += [(figure.metric.label, str(figure)) for figure in self.summary.shown("is_listed")]
         return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])

@@ -1,4 +1,8 @@
-"""The coalitions that can halt or fork a validator set, and its downtime, for ``seats``."""
+"""Works out which coalitions can halt or fork a validator set, and its yearly downtime.
+
+This serves ``chainsim seats`` and ``chainsim.seats``; a *seat* is a place in the validator set. The
+downtime follows from the failure and repair times in the scenario's table ``[reliability]``.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +56,7 @@ class Seats(GivesHints):
                 f"seats assumes that leaders take turns, but {scenario.consensus.protocol} has its "
                 "own order (follows_leader); use run with a crash fault, or a shipped protocol"
             )
-        current, times = seats(scenario), scenario.reliability
+        current, reliability = seats(scenario), scenario.reliability
         changed = _changed(scenario, add, remove, move)
         self._scenario: Final = scenario
         self.fault_model: Final = declared(scenario).fault_model
@@ -62,12 +66,12 @@ class Seats(GivesHints):
         )
         """The validator sets ``current`` and, after a change, ``changed``."""
         self.downtime: Final = {
-            name: yearly_downtime(scenario, members, times)
+            name: yearly_downtime(scenario, members, reliability)
             for name, members in self.sets.items()
-            if times is not None
+            if reliability is not None
         }
         """The expected downtime of each set; empty without ``[reliability]``."""
-        self.warnings: Final = () if times is None else tuple(self._unused(times))
+        self.warnings: Final = () if reliability is None else tuple(self._unused(reliability))
 
     @cached_property
     def report(self) -> dict[str, Any]:
@@ -82,8 +86,13 @@ class Seats(GivesHints):
         """
         rows = []
         for name, members in self.sets.items():
-            it, down = self.report[name], self.downtime.get(name)
-            sizes = (len(members), it["quorum"], it["halt"]["validators"], it["fork"]["validators"])
+            described, down = self.report[name], self.downtime.get(name)
+            sizes = (
+                len(members),
+                described["quorum"],
+                described["halt"]["validators"],
+                described["fork"]["validators"],
+            )
             hours = (down and down.hours_per_year, down and bool(down.failover_problem))
             rows.append((name, *sizes, *hours))
         sized = ("set", "validators", "quorum", "to_halt", "to_fork")
@@ -97,11 +106,18 @@ class Seats(GivesHints):
         return Table.of(
             ("set", "can", "by", "names", "size", "validators"),
             (
-                (name, can, by, " + ".join(it["groups"]), len(it["groups"]), it["members"])
+                (
+                    name,
+                    can,
+                    by,
+                    " + ".join(coalition["groups"]),
+                    len(coalition["groups"]),
+                    coalition["members"],
+                )
                 for name in self.sets
                 for can in ("halt", "fork")
                 for by in ("role", "city", "owner")
-                for it in self.report[name][can][f"by_{by}"]
+                for coalition in self.report[name][can][f"by_{by}"]
             ),
         )
 
@@ -115,7 +131,8 @@ class Seats(GivesHints):
             if down.no_leader_hours_per_year:
                 rows.append((name, NO_LEADER, down.no_leader_hours_per_year))
             rows += [
-                (name, cause(each), each.hours_per_year) for each in down.no_quorum.contributors
+                (name, cause(contributor), contributor.hours_per_year)
+                for contributor in down.no_quorum.contributors
             ]
         return Table.of(("set", "cause", "hours_per_year"), rows)
 
@@ -149,7 +166,10 @@ class Seats(GivesHints):
 
         def coalitions(needed: int, sufficient: Sequence[str] = ()) -> dict[str, object]:
             """The groups that have ``needed`` validators, or all of the ``sufficient`` ones."""
-            few = [each for each in members if each.id in sufficient and len(sufficient) < needed]
+            # The sufficient members matter only if they are fewer than ``needed``.
+            few = [
+                member for member in members if member.id in sufficient and len(sufficient) < needed
+            ]
             described: dict[str, object] = {"validators": len(few) or needed}
             for kind, group_of in GROUPINGS.items():
                 groups = smallest(map(group_of, members), needed, list(map(group_of, few)))
@@ -174,7 +194,9 @@ class Seats(GivesHints):
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:
         """Warns of failure and repair times that are set for names that no validator has."""
-        used = {(unit.kind, unit.name) for it in self.downtime.values() for unit in it.units}
+        used = {
+            (unit.kind, unit.name) for downtime in self.downtime.values() for unit in downtime.units
+        }
         for kind, table in OVERRIDES.items():
             for name in reliability.overrides(kind):
                 if (kind, name) not in used:
@@ -195,7 +217,7 @@ def _changed(
         cities += city_matrix(latency).cities
 
     def spelled(city: str) -> str:
-        """The city's first spelling. A second one would count as an independent site."""
+        """The city as it is already spelled; a second spelling would count as another site."""
         if city in cities:  # older schemas may keep two spellings apart
             return city
         for known in cities:

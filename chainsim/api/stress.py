@@ -1,4 +1,9 @@
-"""One stress test from its options to its folder, for ``chainsim stress`` and Python alike."""
+"""Runs a stress test and saves its results, for ``chainsim stress`` and ``chainsim.stress``.
+
+The test takes down each city and party at many times, and ranks these outages by their harm. Each
+outage gives one *row*. Unless the test is ``full``, rows are first *screened*: estimated quickly by
+running the market without consensus. Only the most important are then *confirmed* by full runs.
+"""
 
 from __future__ import annotations
 
@@ -39,17 +44,22 @@ RESUME: Final = "To continue, repeat the command with --resume."
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
-    """The options that decide a test's rows. They name its folder."""
+    """The options that determine a test's results. Their hash is part of its folder's name."""
 
     scenario: str
     """The scenario's name or path; empty if it exists only in memory."""
     overrides: Point
+    """The ``PATH=VALUE`` texts of ``--set``."""
     varied: Varied
+    """The (path, values) pairs of ``--vary``."""
     targets: tuple[str, ...]
     length_us: int
+    """The length of each outage."""
     step_us: int
+    """The time between the starts of one target's outages."""
     seeds: int
     rank: str
+    """The figure by which the outages are ranked."""
     full: bool
 
 
@@ -67,8 +77,9 @@ class StressJob:
         preview: Callable[[Analysis, Path], None] | None = None,
         program: str = "chainsim",
     ) -> None:
-        """``load`` applies overrides to the user's scenario, and ``program`` starts chainsim.
-        ``preview`` receives the analysis of the screened rows and their provisional page."""
+        """``load`` applies overrides to the user's scenario, and ``say`` shows a note. ``preview``
+        receives the analysis of the screened rows and the path of their provisional page.
+        ``program`` is the name of chainsim in suggested commands."""
         _check(options)
         self._options: Final = options
         self._say: Final = say
@@ -82,6 +93,7 @@ class StressJob:
             options.step_us,
         )
         self.gaps: Final = list(dict.fromkeys(grid.gaps))
+        """Sentences on the outages that were left out."""
         self._fixed: Final = (*options.overrides, *grid.overrides)
         outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
@@ -109,7 +121,7 @@ class StressJob:
                 options.seeds,
                 say,
                 grid=grid,
-                confirms=[quoted_rows],
+                confirms=[quoted_rows],  # the rows that the findings quote get full runs
                 falls_back=True,
                 preview=self._on_screened,
             )

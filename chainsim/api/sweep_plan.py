@@ -1,4 +1,9 @@
-"""The options of a sweep, and their validation against a scenario to build a ``Job``."""
+"""The options of ``chainsim explore``, and their validation against a scenario.
+
+A *sweep* runs a base scenario once for each seed. Its *strategy* draws that seed's random faults,
+within the limits of a ``FaultModel``: the numbers of validators (*sizes*), the kinds of faults, and
+the Byzantine behaviours. The outcome of the validation is a ``Job``, which the workers run.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +55,9 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     jobs: int | None = 1
     """None: as many as the local cores allow."""
     where: str = LOCAL
+    """The value of ``--executor``: local processes, or a cluster."""
     twice: bool = False
+    """Whether each seed runs again in another process, to check that it is deterministic."""
     limit_s: float | None = None
     fail_late: bool = False
     stop_on_failure: bool = False
@@ -61,6 +68,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     behaviours: str | None = None
     shrink: bool = True
     spec: bool | None = None
+    """Whether runs are checked against PBFT's specification; None: if it applies."""
     regressions: bool = False
     worst: str | None = None
     """The figure to make worst."""
@@ -70,7 +78,11 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = False) -> Job:
-    """Builds the sweep job for the scenario ``base`` from the options. Raises ``Refused``."""
+    """Builds the sweep job for the scenario ``base`` from the options. Raises ``Refused``.
+
+    With ``fixed_size`` or ``fixed_disk``, seeds keep the scenario's number of validators or its
+    fsync time.
+    """
     if plan.strategy not in OFFERED:
         hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
@@ -85,6 +97,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
         origin=plan.first if strategy.feedback else 0,
         digests=plan.twice,
         fail_late=plan.fail_late,
+        # The checks to add to the usual ones: those against PBFT's specification.
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),
     )
     if plan.worst is not None:
@@ -93,6 +106,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
     elif plan.attackers or plan.no_evidence:
         raise Refused("--attackers and --no-evidence need --worst METRIC")
     if plan.resume:
+        # Options that were left out take the values with which the sweep began.
         job = as_begun(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
     if job.goal is not None:
         return job
@@ -142,6 +156,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     if colon:
         _require_unit(asset, job.base)
     if is_comparison(name) or plans_authority_orders(job.base):
+        # The harm is measured against a run of the same scenario without faults.
         expect = msgspec.structs.replace(job.base.expect, beside="undisturbed")
         job = msgspec.structs.replace(job, base=msgspec.structs.replace(job.base, expect=expect))
     if plan.sizes or plan.strategy != DEFAULT:
@@ -150,7 +165,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     if plan.kinds and (foreign := [kind for kind in job.model.kinds if kind in NO_ATTACKS]):
         raise Refused(f"--worst keeps the validators and parties, so it can't inject {foreign[0]}")
     try:
-        Attacks(job.base, job.model, goal.attackers)
+        Attacks(job.base, job.model, goal.attackers)  # only to see whether it raises
     except CantDraw as error:
         raise Refused(f"--worst: {error}") from None
     return msgspec.structs.replace(job, strategy=WORST, goal=goal, origin=plan.first)
@@ -159,13 +174,14 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
 def _require_unit(asset: str, base: Scenario) -> None:
     """Raise ``Refused`` unless the faults' harm in ``asset`` has a total of its own."""
     genesis = cheap_genesis(base)
-    known = (*genesis.currencies, *(it.id for it in genesis.series))
+    known = (*genesis.currencies, *(series.id for series in genesis.series))
     known_names("--worst", asset, known)
     if (unit := Valuation(base, genesis).unit_of(asset)) != asset:
         raise Refused(f"--worst: {asset} is converted to {unit} at the stated rate; name {unit}")
 
 
 def _refuse_excluded_kinds(job: Job) -> None:
+    """Raise ``Refused`` for a requested kind of fault that the scenario or protocol rules out."""
     excluded = excluded_in(job.base)
     for kind in job.model.kinds:
         if kind in excluded and kind not in named_anyway(job.model, declared(job.base)):
@@ -175,29 +191,32 @@ def _refuse_excluded_kinds(job: Job) -> None:
 
 def specified(base: Scenario) -> tuple[str, ...]:
     """Return the name of the check for conformance to PBFT; ``Refused`` for other protocols."""
-    found = judges(base)
-    if not found:
-        runs = base.consensus.protocol
+    checks = judges(base)
+    if not checks:
+        protocol = base.consensus.protocol
         if why_unspecified(base) == "quorum":
             raise Refused(
                 f"--spec: the specification has PBFT's own quorum, and {base.name} sets "
                 "consensus.quorum"
             )
-        if note := lost_checks_note(runs):
+        if note := lost_checks_note(protocol):
             raise Refused(f"--spec: {note}")
-        raise Refused(f'--spec: the specification is of PBFT, and {base.name} runs "{runs}"')
-    return found
+        raise Refused(f'--spec: the specification is of PBFT, and {base.name} runs "{protocol}"')
+    return checks
 
 
 def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None:
     """Raise ``Refused`` if the strategy can't generate faults for one of the validator counts."""
     _refuse_excluded_kinds(job)
     sizes: list[tuple[int, ...]] = [(n,) for n in dict.fromkeys(job.model.sizes)]
-    for each in sizes or [()]:
-        if exact_sizes and each and (problem := size_problem(job.base, each[0])):
-            raise Refused(f"{job.base.name} can't be explored with {each[0]} validators: {problem}")
+    # Try each size alone. No size at all means the scenario's own.
+    for one_size in sizes or [()]:
+        if exact_sizes and one_size and (problem := size_problem(job.base, one_size[0])):
+            raise Refused(
+                f"{job.base.name} can't be explored with {one_size[0]} validators: {problem}"
+            )
         try:
-            model = msgspec.structs.replace(job.model, sizes=each)
+            model = msgspec.structs.replace(job.model, sizes=one_size)
             STRATEGIES[job.strategy].draw(job.base, model, seed)
         except CantDraw as error:
             raise Refused(f"--strategy {job.strategy}: {error}") from None
@@ -241,8 +260,8 @@ def restricted(
     ):
         if text := option or ",".join(getattr(model, field)):
             source = f"--{field}" if option else f"explore.{field}"
-            own = _users_attacks(source, text) if field == "behaviours" else ()
-            changes[field] = known_names(source, text, (*known, *own))
+            users_attacks = _users_attacks(source, text) if field == "behaviours" else ()
+            changes[field] = known_names(source, text, (*known, *users_attacks))
     return msgspec.structs.replace(model, **changes)
 
 

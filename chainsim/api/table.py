@@ -73,6 +73,7 @@ class Table(GivesHints, dict[str, list[Any]]):
         return zip(*self.values(), strict=True)
 
     def _shown(self) -> list[list[str]]:
+        """The header and the first rows, as text."""
         rows = (tuple(self), *islice(self._rows(), SHOWN_ROWS))
         return [list(map(_cell, self, row)) for row in rows]
 
@@ -114,5 +115,6 @@ def _cell(column: str, value: object) -> str:
 
 
 def _is_sparse_integers(column: list[Any]) -> bool:
+    """Whether a column mixes 64-bit integers with None, which pandas would turn into floats."""
     types = set(map(type, column))
     return types == {int, type(None)} and all(abs(value or 0) < 2**63 for value in column)

@@ -1,4 +1,9 @@
-"""Converts Python values to those of scenario files, and to ``PATH=VALUE`` overrides."""
+"""Converts the Python values that users pass to the API into those of scenario files (TOML).
+
+For example, the settings ``{"network.loss": 0.05}`` become ``("network.loss=0.05",)``, as for
+``--set``. A DataFrame stands for a data file: its ``file`` is the placeholder ``FRAME``, and its
+``text`` is the frame as CSV. ``path`` is always the dotted name of a setting, for error messages.
+"""
 
 from __future__ import annotations
 
@@ -84,7 +89,7 @@ def importable_name(code: object, path: str) -> str:
 
 def _is_frame(value: object) -> bool:
     """Whether a value is a DataFrame; pandas is not imported for this."""
-    return all(hasattr(value, it) for it in ("itertuples", "columns", "reset_index"))
+    return all(hasattr(value, name) for name in ("itertuples", "columns", "reset_index"))
 
 
 def _as_csv(frame: object) -> str:
@@ -94,6 +99,7 @@ def _as_csv(frame: object) -> str:
 
 
 def _container(value: object, path: str) -> Any:
+    """Does the work of ``plain`` for structs, frames, mappings and sequences."""
     if isinstance(value, msgspec.Struct):
         return to_document(value)
     if _is_frame(value):

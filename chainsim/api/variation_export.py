@@ -1,4 +1,9 @@
-"""The results of ``run --vary`` as CSV and JSON; times in microseconds, rates per hour."""
+"""Formats the results of ``chainsim run --vary`` as CSV and JSON.
+
+That command runs each combination of some settings, and a ``RunRow`` has the figures of one run.
+``answer`` is the result of a capacity search (``--limit``), if there was one. Times are in
+microseconds, and rates per hour. The manual is generated from the lists in the docstrings here.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ Further = Sequence[dict[str, object]]
 
 _NUMBER: Final = r"[0-9]+(\.[0-9]+)?"
 _SIGNED: Final = re.compile(rf"[-+]({_NUMBER}( ?%)?|({_NUMBER} ?(us|ms|s|min|m|h|d|y) ?)+)")
-"""Matches a signed number, percentage or duration, none of which can name a cell or a function."""
+"""Matches a signed number, percentage or duration, which is harmless in a spreadsheet."""
 
 
 def as_csv(rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()) -> str:
@@ -50,7 +55,7 @@ def search_cells(answer: Capacity) -> Further:
 
 
 def _cell(value: object) -> object:
-    """Escapes a formula. Settings are text, so a signed quantity among them is exempt."""
+    """Escapes text that a spreadsheet would take for a formula, except a signed quantity."""
     return value if _SIGNED.fullmatch(str(value)) else as_cell(value)
 
 
@@ -94,7 +99,7 @@ def as_json(
     }
 
 
-def _capacity(found: OneSeed) -> dict[str, object]:
+def _capacity(search: OneSeed) -> dict[str, object]:
     """The result of a capacity search with one seed.
 
     - ``seed``: The seed of this search.
@@ -109,19 +114,20 @@ def _capacity(found: OneSeed) -> dict[str, object]:
     - ``passed_so_far``: The best value so far. In an interrupted search, no long run has confirmed
       it.
     """
-    passed, failed = found.passed, found.failed
+    passed, failed = search.passed, search.failed
     return {
-        "seed": found.seed,
-        "holds_up_to": passed.value if passed and found.is_finished else None,
+        "seed": search.seed,
+        "holds_up_to": passed.value if passed and search.is_finished else None,
         "load_us": passed and passed.row.load_us,
         "fails_at": failed and failed.value,
         "failure": failed and failed.failure,
-        "overloaded": found.overloaded,
-        "bottleneck": found.bottleneck if passed or failed else None,
-        "interrupted": not found.is_finished,
+        "overloaded": search.overloaded,
+        "bottleneck": search.bottleneck if passed or failed else None,
+        "interrupted": not search.is_finished,
         "passed_so_far": passed and passed.value,
     }
 
 
 def _exported(money: Money) -> Money:
+    """A run's figures of money, without the two fields that the JSON leaves out."""
     return replace(money, story=msgspec.UNSET, unconverted=msgspec.UNSET)

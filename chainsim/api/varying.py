@@ -1,4 +1,9 @@
-"""The cells of the runs of ``run --vary`` and ``chainsim.vary``, for CSV, JSON and tables."""
+"""Turns each run of ``run --vary`` or ``chainsim.vary`` into cells, for CSV, JSON and tables.
+
+A cell is a heading with a value. A ``RunRow`` has one run's varied settings (``point``) and
+figures. Amounts are in minor units, such as cents. A *screened* row is a quick estimate, from a run
+of the market without consensus. The manual is generated from the lists in the docstrings here.
+"""
 
 from __future__ import annotations
 
@@ -23,15 +28,17 @@ FIGURES: Final = (
 
 def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
-    assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
-    valued = dict.fromkeys(asset for row in rows for asset in row.money.assets)
+    assets = dict.fromkeys(total.asset for row in rows for total in row.money.totals)
+    harmed_assets = dict.fromkeys(asset for row in rows for asset in row.money.assets)
     has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
     names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
-    # A pair of targets has another setting than a single one, but all lines need the same columns.
+    # An outage of two targets varies another setting than that of one, but all lines need the
+    # same columns.
     paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
     paths.pop("seed", None)
     return [
-        paths | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, valued)))
+        paths
+        | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, harmed_assets)))
         for row in rows
     ]
 
@@ -67,13 +74,13 @@ def rank_cells(
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
             estimate = row.money if row.is_screened else row.estimate
             cells_of_row["screened_value"] = estimate and estimate.amount(asset, ranking.figure)
-    return [it.row for it in places], further
+    return [place.row for place in places], further
 
 
 def _figure_cells(
     row: RunRow, names: Sequence[str], assets: Iterable[str]
 ) -> Iterator[tuple[str, object]]:
-    """The figures of money in each asset, and the values that qualify them."""
+    """Yields the figures of money in each asset, and details of the value that faults held up."""
     money = row.money
     for asset in assets:
         for name in names:
@@ -99,6 +106,7 @@ def _lower_bounds(row: RunRow) -> Iterator[str]:
 
 
 def _money_cells(row: RunRow, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+    """Yields the count and value of each asset's settlements, by outcome."""
     yield "money_harms", " ".join(row.money.harms)
     for asset in assets:
         for column in COLUMNS:

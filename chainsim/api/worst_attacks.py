@@ -1,4 +1,9 @@
-"""Shrinks, describes and saves the worst attacks that a search found."""
+"""Shrinks, describes and saves the worst attacks that ``chainsim explore --worst`` found.
+
+An *attack* is a set of faults of a few validators, added to the scenario's own faults; its
+*methods* are the kinds of faults and Byzantine behaviours in it. A ``Trial`` is an attack with its
+measured harm. To *shrink* an attack is to simplify it while it does nearly as much harm.
+"""
 
 from __future__ import annotations
 
@@ -32,32 +37,37 @@ from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
 RESTS: Final = "Within its span, this fault acts only around the business; the file has the times."
+"""Added to the description of a fault that the saved file confines to the times with business."""
 FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrower windows")
 """The shrinking passes that change nothing but faults."""
 
 
 def worst_of(
-    search: Search, found: Sweep, folder: Path, limit_s: float, observer: Observer
+    search: Search, sweep: Sweep, folder: Path, limit_s: float, observer: Observer
 ) -> Worst:
     """Shrink the worst distinct attacks for up to ``limit_s``, and save them in ``folder``. Ctrl-C
-    ends the shrinking, and marks ``found`` as interrupted."""
+    ends the shrinking, and marks ``sweep`` as interrupted."""
     start_ns = wall_clock.now_ns()
     chosen: list[tuple[Trial, bool]] = []
+    # Each entry is a trial, and whether its shrinking finished.
     for trial in search.ranked():
-        if len(chosen) < SHOWN and all(_differs(trial.attack, it.attack) for it, _ in chosen):
+        if len(chosen) < SHOWN and all(_differs(trial.attack, worse.attack) for worse, _ in chosen):
             left_s = (limit_s - wall_clock.seconds_since(start_ns)) / (SHOWN - len(chosen))
             small = trial, False
             try:
-                if left_s > 0 and not found.interrupted:
+                if left_s > 0 and not sweep.interrupted:
                     small = _shrunk(search, trial, left_s, observer)
             except KeyboardInterrupt:
-                found.interrupted = True
+                sweep.interrupted = True
             chosen.append(small)
-    chosen.sort(key=lambda it: -it[0].harm)
+    chosen.sort(key=lambda entry: -entry[0].harm)
+    # An escape is a settlement that an authority's order, such as a freeze, would have stopped but
+    # for the attack. That attack is listed separately, unless a chosen one shows the same.
     escape = search.escape
     if escape and any(trial.effect.escaped == escape.effect.escaped for trial, _ in chosen):
         escape = None
-    unfinished = [_saved(search, it, folder, shrunk=False) for it in search.over_budget]
+    # These attacks took more simulated events than a run may.
+    unfinished = [_saved(search, trial, folder, shrunk=False) for trial in search.over_budget]
     return Worst(
         metric=search.goal.metric,
         lowest=search.goal.lowest,
@@ -71,7 +81,7 @@ def worst_of(
         escape=_saved(search, escape, folder, shrunk=False) if escape else None,
         max_events=search.job.max_events,
         over_budget=len(search.over_budget),
-        over_budget_files=tuple(it.file for it in unfinished),
+        over_budget_files=tuple(attack.file for attack in unfinished),
         tried_cheating=bool(search.attacks.behaviours),
     )
 
@@ -84,35 +94,38 @@ def _differs(attack: Attack, worse: Attack) -> bool:
 
 def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) -> tuple[Trial, bool]:
     """The simplest attack that is as harmful as ``trial``, and whether shrinking finished."""
-    attacks, own = search.attacks, len(search.attacks.base.faults)
+    attacks, base_faults = search.attacks, len(search.attacks.base.faults)
 
     def candidates(simplify: Pass, scenario: Scenario) -> Iterator[Scenario]:
-        for simpler in simplify(replace(scenario, faults=scenario.faults[own:])):
+        """Simplifies only the attack's faults; each must keep an attacker that causes it."""
+        for simpler in simplify(replace(scenario, faults=scenario.faults[base_faults:])):
             attack = trial.attack._replace(faults=simpler.faults)
             if attack.faults and all(map(attack.actors, attack.faults)):
                 yield attacks.scenario(attacks.admit(attack))
 
     def rated(scenario: Scenario, outcome: Outcome) -> Trial | None:
-        attack = trial.attack._replace(faults=scenario.faults[own:])
+        attack = trial.attack._replace(faults=scenario.faults[base_faults:])
         return search.trial(attack, outcome.effect_if_passed)
 
-    with observer.watching_shrink() as tell:
+    with observer.watching_shrink() as on_step:
         work = Shrinker(
             attacks.scenario(trial.attack),
             Outcome(seed=attacks.base.seed, found=(), effect=trial.effect),
+            # A simpler attack is accepted if it does nearly as much harm as the original.
             lambda *run: (found := rated(*run)) is not None and found.matches(trial),
             search.run,
             Budget(limit_s),
-            tell,
+            on_step,
         )
         complete = work.simplify({name: partial(candidates, PASSES[name]) for name in FAULT_PASSES})
     return rated(work.scenario, work.outcome) or trial, complete
 
 
 def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> WorstAttack:
+    """Write an attack's scenario into ``folder``, and return its description for the report."""
     attack, metric = trial.attack, search.goal.metric
     actors = [attack.actors(fault) for fault in attack.faults]
-    attackers = tuple(dict.fromkeys(id_ for each in actors for id_ in each))
+    attackers = tuple(dict.fromkeys(id_ for ids in actors for id_ in ids))
     sentences = tuple(map(_sentence, attack.faults, actors))
     scenario = search.attacks.scenario(attack)
     if business := search.attacks.business:
@@ -130,7 +143,7 @@ def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> Worst
         effect=trial.effect,
         evidence=any(id_ in trial.effect.culprits for id_ in attackers),
         description=sentences,
-        faults=tuple(fault_lines(replace(scenario, faults=(it,)))[0] for it in attack.faults),
+        faults=tuple(fault_lines(replace(scenario, faults=(fault,)))[0] for fault in attack.faults),
         shrunk=shrunk,
         file=as_argument(file),
     )

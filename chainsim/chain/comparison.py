@@ -1,4 +1,8 @@
-"""Finds and describes the first difference between stored rows and the right ones."""
+"""Finds and describes the first difference between the rows of a stored chain and the right ones.
+
+The right rows come from executing the blocks again (``chainsim verify``), or from the database of a
+replay (``chainsim replay --verify``).
+"""
 
 from __future__ import annotations
 
@@ -31,17 +35,17 @@ def row_difference(
 ) -> str:
     """Describes the first row in which a table differs; empty if all are equal."""
     stored, right = iter(stored), iter(right)
-    for number, (own, other) in enumerate(zip_longest(stored, right), start=1):
-        if own == other:
+    for number, (stored_row, right_row) in enumerate(zip_longest(stored, right), start=1):
+        if stored_row == right_row:
             continue
         # One row of look-ahead tells a deleted or added row from an edited one.
-        if own is None or own == next(right, None):
-            return f"the table {table} lacks a row{_place(columns, other, number)}"
-        if other is None or other == next(stored, None):
-            return f"the table {table} has an extra row{_place(columns, own, number)}"
-        for column, value, expected in zip(columns, own, other, strict=True):
+        if stored_row is None or stored_row == next(right, None):
+            return f"the table {table} lacks a row{_place(columns, right_row, number)}"
+        if right_row is None or right_row == next(stored, None):
+            return f"the table {table} has an extra row{_place(columns, stored_row, number)}"
+        for column, value, expected in zip(columns, stored_row, right_row, strict=True):
             if value != expected:
-                place = _place(columns, other, number)
+                place = _place(columns, right_row, number)
                 return f"{table}.{column}{place} {_contrast(value, expected)}"
     return ""
 
@@ -55,6 +59,7 @@ def block_difference(stored: Mapping[str, list[Row]], right: Mapping[str, list[R
 
 
 def _place(columns: Sequence[str], row: Row, number: int) -> str:
+    """Identifies a row in a message, by its key columns or else by its number."""
     cells = zip(columns, row, strict=True)
     keys = [
         f"{name} {str(value)[:_SHOWN]}" for name, value in cells if name in _KEYS and value != ""
@@ -63,6 +68,7 @@ def _place(columns: Sequence[str], row: Row, number: int) -> str:
 
 
 def _contrast(value: object, expected: object) -> str:
+    """Says how two values differ; long ones are shown only around their first difference."""
     if isinstance(expected, bytes):
         return "has other bytes than it should"
     texts = [repr(value), repr(expected)]
@@ -83,13 +89,14 @@ def database_difference(
 ) -> str:
     """Describes the first difference from a ``reference`` database. Raises ``Unreadable``.
 
-    Releases correct the derived tables, so those count only if one release wrote both files. With
-    ``last_height``, only the blocks up to it are compared.
+    The tables that are derived from a run, such as its settlements, can differ between releases, so
+    they count only if one release wrote both files. With ``last_height``, only the blocks up to it
+    are compared.
     """
-    with opened(path, ValueError, check="integrity_check") as own, opened(reference) as other:
-        origin, tables = read_origin(own), list(BLOCK_TABLES)
+    with opened(path, ValueError, check="integrity_check") as stored, opened(reference) as right:
+        origin, tables = read_origin(stored), list(BLOCK_TABLES)
         if origin is not None or is_same_release:
-            expected = read_origin(other)
+            expected = read_origin(right)
             if (origin and origin.genesis.hash) != (expected and expected.genesis.hash):
                 return "the table origin lacks the run's genesis"
             tables.append("batches")
@@ -98,12 +105,15 @@ def database_difference(
         if last_height is None and is_same_release:
             tables += ["checkpoints", "state", "meta", "obligations", *RUN_TABLES]
         for table in tables:
-            columns = other.columns(table)
-            if own.columns(table) != columns:
+            columns = right.columns(table)
+            if stored.columns(table) != columns:
                 return f"the table {table} was removed, added or given other columns"
             if not columns:
                 continue
-            rows = [_comparable(each, table, last_height, is_same_release) for each in (own, other)]
+            rows = [
+                _comparable(database, table, last_height, is_same_release)
+                for database in (stored, right)
+            ]
             if difference := row_difference(table, columns, *rows):
                 return difference
     return ""

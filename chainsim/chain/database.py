@@ -1,6 +1,7 @@
-"""Opens a ``chain.sqlite`` for reading.
+"""Opens ``chain.sqlite``, the database of a run's blocks and results, for reading.
 
-The lock of a database browser is ignored, unless the browser is in the middle of an edit.
+Users often have the file open in a database browser. Its lock is ignored, unless the browser is in
+the middle of an edit. A file that is damaged or cut short is refused.
 """
 
 from __future__ import annotations

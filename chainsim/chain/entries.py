@@ -1,4 +1,9 @@
-"""Reads receipts and balances from a run's ``chain.sqlite``, for the exporters."""
+"""Reads receipts and balances from a run's ``chain.sqlite``, for the exporters.
+
+A *receipt* is the ledger's result of a transaction, with the *postings* that change balances. A
+*system receipt* records something that the ledger did by itself. A *partition* is a part of a
+balance, such as the free or the frozen one.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,7 @@ class ChainEntry(msgspec.Struct, frozen=True):
     postings: tuple[tuple[str, str, str, int], ...]
     """(account, asset, partition, change)"""
     is_move: bool = False
-    """Whether it takes a holding to its owner's new custodian."""
+    """Whether the transaction transfers an investor's holding to that investor's new custodian."""
 
 
 class Taxed(NamedTuple):
@@ -61,18 +66,18 @@ class Chain(msgspec.Struct, frozen=True):
     """Final balances by (account, asset, partition)."""
     taxed: tuple[Taxed, ...] = ()
     party_names: dict[str, str] = {}
-    """By id, the names that the ids of parties don't spell."""
+    """Party id -> name, only where the id doesn't spell the name."""
     freezes: dict[tuple[str, str, str], str] = {}
-    """The scope of the freeze on each final balance; empty text if there is none."""
+    """For each key of ``balances``, the scope of the widest freeze on it; "" if there is none."""
 
     def opening(self) -> dict[tuple[str, str, str], int]:
         """Balances at genesis: the final balances minus all postings."""
-        found = dict(self.balances)
+        balances = dict(self.balances)
         for entry in self.entries:
             for account, asset, partition, delta in entry.postings:
                 key = (account, asset, partition)
-                found[key] = found.get(key, 0) - delta
-        return {key: amount for key, amount in found.items() if amount}
+                balances[key] = balances.get(key, 0) - delta
+        return {key: amount for key, amount in balances.items() if amount}
 
 
 def read_chain(path: Path | None) -> Chain:
@@ -85,14 +90,16 @@ def read_chain(path: Path | None) -> Chain:
             lookup.balances(database),
             _taxed(database),
             _names(database),
+            # A row begins with (account, asset, partition), and ends with (scope, country).
             {row[:3]: row[-2] for row in balances_with_freezes(database)},
         )
 
 
 def _names(database: Database) -> dict[str, str]:
-    """The table ``party_names`` is unsigned, so it counts only in a run without its genesis."""
+    """Reads the names for ``Chain.party_names``, from the genesis if the database has it."""
     if origin := read_origin(database):
         return obscured_names(origin.genesis.parties)
+    # No signature covers this table, so it is only the fallback.
     return dict(database.rows("party_names")) if database.columns("party_names") else {}
 
 
@@ -109,7 +116,8 @@ def _entries(database: Database) -> Iterator[ChainEntry]:
         postings.setdefault((row.height, row.position), []).append(row[2:])
     day, origin = "", read_origin(database)
     owners = {account.id: account.owner for account in origin.genesis.accounts} if origin else {}
-    # Trades expire before a block's transactions, but all system receipts are stored after them.
+    # The ledger expires trades (DVP_EXPIRE) before it executes a block's transactions, but stores
+    # those receipts after them. The sort restores the order of execution.
     rows = database.select(
         "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, t.body "
         "FROM receipts r LEFT JOIN transactions t USING (height, position) "
@@ -121,6 +129,7 @@ def _entries(database: Database) -> Iterator[ChainEntry]:
             day = body["date"]
         elif (type_name, code) == ("ACCOUNT_OPEN", "OK"):
             owners[body["id"]] = body["owner"]
+        # Only a transfer, which has a target, can be a move to another custodian.
         transaction = stored_transaction(content, type_name) if "target" in body else None
         yield ChainEntry(
             height=height,

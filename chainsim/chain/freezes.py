@@ -1,5 +1,9 @@
-"""Adds to each balance what only the ledger's state shows: its owner's country, and a freeze of the
-whole account or party, which leaves the partitions as they are."""
+"""Adds to each stored balance its owner's country and any freeze on it, for exports and tables.
+
+An authority can freeze an amount, which moves it to the *partition* (part of a balance) ``frozen``.
+It can also freeze a whole account or party. That changes no balance, so only the ledger's state
+shows it.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 FreezeScope = Literal["party", "account", "amount", "unknown", ""]
+"""The widest freeze on a balance: "" if there is none, and "unknown" without the ledger's state."""
 
 
 def balances_with_freezes(database: Database) -> Iterator[Row]:

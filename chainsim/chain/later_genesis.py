@@ -1,8 +1,8 @@
-"""Tells a genesis that a later release may have written from one that was changed.
+"""Notices when a stored genesis may come from a later release, and not from tampering.
 
 Decoding drops the fields that this release doesn't know. The hash covers all fields, so such a
-genesis seems to begin another chain, although nothing is wrong with it. Whoever finds that a stored
-genesis has the wrong hash appends a hint from this module to the message.
+genesis seems to begin another chain, although nothing is wrong with it. Code that finds a wrong
+hash in a stored genesis therefore appends a hint from this module to its error message.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ from scenarios.support.unicode_files import read_unicode
 
 
 def later_release_hint(subject: str, text: bytes | str, kind: type[Any] = Genesis) -> str:
-    """The end of a message, beginning with "; ", if the JSON ``text`` has fields that ``kind``
-    lacks; otherwise "". Raises ``ValueError`` if the text is no ``kind``."""
+    """A hint to append to an error if the JSON ``text`` has fields that the struct ``kind`` lacks.
+
+    The hint begins with "; " and calls the text ``subject``; it is empty if all fields are known.
+    Raises ``ValueError`` if the text can't be decoded as ``kind``.
+    """
     stored, decoded = decode_json(text, object), decode_json(text, kind)
     fields = list(dict.fromkeys(_unknown_fields(stored, decoded, "")))
     if not fields:

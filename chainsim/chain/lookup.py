@@ -1,4 +1,8 @@
-"""Selects single rows of a stored chain, for browsing. Nothing here verifies them."""
+"""Selects rows of a stored chain, for ``chainsim show``. Nothing here verifies them.
+
+A *receipt* is the ledger's result of a transaction, and a *posting* is one change of a balance. In
+the conditions of queries, ``r`` is the table of receipts, and ``t`` that of transactions.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +56,7 @@ class ReceiptRow(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def order(self) -> tuple[int, bool, int]:
-        """Sorts by execution. Trades expire first in a block, but their receipts come last."""
+        """A key that sorts by execution. Trades expire first in a block, but are stored last."""
         return self.height, self.type != DVP_EXPIRE, self.position
 
     @lazy
@@ -81,7 +85,11 @@ class PostingRow(NamedTuple):
 
 
 class RequestRow(NamedTuple):
-    """A row of the table ``requests``; None stands for what didn't happen, or wasn't stored."""
+    """A row of the table ``requests``; None stands for what didn't happen, or wasn't stored.
+
+    The module ``schema`` explains the columns. Those from ``held_us`` to ``reply_us`` split the
+    request's wait by cause.
+    """
 
     client: str
     party: str
@@ -110,7 +118,7 @@ class RequestRow(NamedTuple):
 
     @property
     def was_held(self) -> bool:
-        """Whether it waited for another step, even if that time counts in none of its waits."""
+        """Whether the request waited for an earlier step, even if no column counts that time."""
         starts_later = self.due_us is not None and (self.start_us or 0) > self.due_us
         return bool(self.held_us) or starts_later
 
@@ -140,6 +148,7 @@ def accepted(database: Database, types: Collection[str]) -> list[ReceiptRow]:
 
 def with_hash(database: Database, prefix: str) -> list[ReceiptRow]:
     """The transactions whose hash begins with these lower-case hexadecimal digits."""
+    # "g" sorts after every hexadecimal digit.
     return _receipts(database, "t.digest BETWEEN ?1 AND ?1 || 'g'", prefix)
 
 
@@ -150,7 +159,7 @@ def mentioning(database: Database, text: str) -> list[ReceiptRow]:
 
 
 def of_log(database: Database, reference: str) -> list[ReceiptRow]:
-    """The receipts of the rows of a replayed log that have this reference, in any case."""
+    """The receipts of the payments with this reference (in any case) in a user's payment log."""
     if "position" not in database.columns("log"):
         return []
     places = "SELECT height, position FROM log WHERE lower(reference) = lower(?)"
@@ -194,4 +203,5 @@ def _receipts(database: Database, condition: str, *values: object) -> list[Recei
 
 
 def _equal(columns: Collection[str], table: str = "") -> str:
+    """An SQL condition with a placeholder for each column; always true if there is none."""
     return " AND ".join(f"{table}{name} = ?" for name in columns) or "1"

@@ -1,4 +1,8 @@
-"""The genesis of a stored chain, and the other facts that its verification starts from."""
+"""The *origin* of a stored chain: its genesis, and the other facts that verification starts from.
+
+The origin is the only row of the table ``origin``. A ``Declaration`` describes a protocol's
+messages; an *opaque* protocol is one whose messages chainsim can't read.
+"""
 
 from __future__ import annotations
 
@@ -32,13 +36,13 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     """The message type of the votes that decide a block. It is empty if the protocol shows no
     signed votes, and None if only the protocol's own code knows what its votes sign."""
     evidence_rules: str | None
-    """A built-in protocol that judges an EVIDENCE transaction as this one does, if there is one."""
+    """The built-in protocol that judges evidence of misbehaviour as this one does, if any."""
     is_seeded: bool
     """Whether the keys derive from a scenario's seed, so that anyone can sign with them."""
     fast_keys: tuple[bytes, ...] = ()
-    """The secrets of the scheme ``fast``, which has no public verification."""
+    """The secrets of ``fast``, a cheap signature scheme for simulations that verifies with them."""
     later_release: str = ""
-    """The end of a message if the genesis has unknown fields, and not the chain's hash."""
+    """A hint to append to errors if a later release seems to have written the genesis."""
 
     def verifier(self) -> Verifier:
         if self.signatures == FastScheme.name:
@@ -47,8 +51,10 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Extent(NamedTuple):
-    """The size of a chain when it was written. Not every checkpoint becomes stable, so only their
-    number shows that one was lost."""
+    """The size of a chain when it was written, against which verification finds lost rows.
+
+    Not every checkpoint gets a quorum of signatures, so only their number shows that one was lost.
+    """
 
     blocks: int
     tip: int
@@ -74,6 +80,7 @@ def describe_chain(
 def _vote_type(declared: Declaration) -> str | None:
     if declared.opaque:
         return ""
+    # The last kind of vote decides. Its signed bytes are known unless it overrides ``body``.
     vote = declared.votes[-1]
     return vote.TYPE if vote.body is Vote.body else None
 
@@ -117,7 +124,7 @@ def read_origin(database: Database) -> Origin | None:
         meta: dict[str, str] = dict(database.rows("meta"))
         if checksum != _checksum(tuple(row), meta):
             raise ValueError
-        read_extent(database)
+        read_extent(database)  # raises if those columns have the wrong types
         return _decoded(tuple(row), meta.get("chain"))
     except (ValueError, TypeError, OverflowError, RecursionError):
         raise ValueError("the table origin or meta was changed after it was written") from None

@@ -1,5 +1,6 @@
 """The stored form of signed batches and checkpoints: a CRC-32, then a MessagePack array.
 
+A *batch* is the signed requests of one block, and a *checkpoint* is a state that a quorum signed.
 Values that repeat, such as the chain's id, are left out. The CRC shows damage to the two values
 that neither a hash nor a signature covers: an empty batch's time, and a view without signed votes.
 The functions that unpack raise ``ValueError``.
@@ -38,9 +39,11 @@ class _PackedRequest(msgspec.Struct, array_like=True):
     signature: bytes
     cosignatures: tuple[CoSignature, ...]
     padding: PayloadBytes | bytes
-    """The length of the usual padding of zeros, or any other padding itself."""
+    """The filler that gives a request its simulated size: its length if it is all zeros, as usual,
+    or else the bytes themselves."""
 
 
+# A batch is (view, time, proposer, requests), and a checkpoint (state, epoch, signatures).
 _BATCHES: Final = msgspec.msgpack.Decoder(tuple[View, int, NodeId, list[_PackedRequest] | bytes])
 _REQUESTS: Final = msgspec.msgpack.Decoder(list[_PackedRequest])
 _CHECKPOINTS: Final = msgspec.msgpack.Decoder(

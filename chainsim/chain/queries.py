@@ -40,7 +40,7 @@ def receipt_counts(database: Database, without: str) -> Iterator[Row]:
 
 
 def defined_series(database: Database) -> list[dict[str, Any]]:
-    """The bodies of the transactions that defined a series."""
+    """The bodies of the transactions that defined a series, such as a new bond."""
     rows = database.select(
         "SELECT body FROM transactions JOIN receipts r USING (height, position) "
         "WHERE r.type = 'SERIES_DEFINE' AND code = 'OK'"

@@ -1,4 +1,8 @@
-"""Converts blocks and balances to rows. Writing and verification both use these functions."""
+"""Converts blocks and balances to the rows of ``chain.sqlite``, for writing and verification.
+
+A *receipt* is the ledger's result of a request, with the *postings* that change balances. A *system
+receipt* records something that the ledger did by itself. ``schema`` names the columns.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,8 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
 def may_lack_results(stored: Receipt) -> bool:
     """Whether a receipt that was read from its row may have had further results. The column
     ``data`` is a JSON object, which keeps only the last of several results with one name."""
-    # An order or a redemption notes each trade, subscription and coupon claim that it ends.
+    # These names can occur several times: an authority's order or a redemption notes each trade
+    # (dvp), subscription (offer) and coupon claim that it ends.
     repeatable = {"transformed", "claim", "claim_paid"}
     if not stored.type.startswith(("DVP_", "OFFER_")):
         repeatable |= {"dvp", "offer"}
@@ -56,7 +61,7 @@ def balance_rows(opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, i
     """The rows of the final balances, given also those at genesis."""
     listed = {key: amount for key, amount in final.items() if amount}
     funded = {account for account, _, _ in listed}
-    # An emptied account keeps its opening rows, so that an import empties it too.
+    # An emptied account keeps rows of zero, so that importing these balances empties it too.
     listed.update((key, 0) for key in opening if key[0] not in funded)
     return [(*key, amount) for key, amount in sorted(listed.items())]
 
@@ -142,7 +147,9 @@ def _json(value: Any) -> str:
 def _cosigners(request: Request) -> list[str]:
     transaction = decode(request.operation)
     approvers = transaction.approvers if transaction else ()
-    return list(dict.fromkeys([*(each.party for each in request.cosignatures), *approvers]))
+    return list(
+        dict.fromkeys([*(signature.party for signature in request.cosignatures), *approvers])
+    )
 
 
 def _readable(operation: bytes) -> str:

@@ -1,7 +1,10 @@
-"""The blocks in a run's ``chain.sqlite``, as a source for verification.
+"""Reads the blocks in a run's ``chain.sqlite``, as a ``BlockSource`` for verification.
 
 All tables are read side by side in the order of their heights, so memory doesn't grow with the
-chain. Any cell may hold any value.
+chain. The file is untrusted: any cell may hold any value, and a wrong one raises ``Damage``.
+
+The *origin* has the genesis and the signature scheme, and the *extent* is the chain's recorded
+size. Early releases stored neither, nor the signed batches; their extent is None.
 """
 
 from __future__ import annotations
@@ -63,6 +66,7 @@ class RunSource:
         self.height: int = count if self._extent is None else self._extent.tip
 
     def slots(self) -> Iterator[Slot]:
+        """Yields all that is stored for each height, then checks that no rows are left over."""
         if self.height and (hint := self.origin.later_release):
             raise Damage(1, f"it doesn't follow from the stored genesis{hint}")
         orders = dict(BLOCK_TABLES)
@@ -110,8 +114,11 @@ class RunSource:
 
 
 def _require_early_rules(version: int) -> None:
-    """Fails a chain without signed data if every release that has its rules stores such data.
-    The rules are hashed into the chain, whereas anyone can edit the release that a folder names."""
+    """Raises ``Damage`` if a chain without signed data has ledger rules too new for that.
+
+    The rules' version is hashed into the chain, whereas anyone can edit the release that a folder
+    names.
+    """
     if version >= RULES_V8:
         raise Damage(
             None,
@@ -128,15 +135,16 @@ class _Cursor:
         self._rows: Final = database.select(f"SELECT * FROM {table} ORDER BY {order}")
         self._next: Row | None = next(self._rows, None)
         self._stray: Row | None = None
-        """A row with an impossible height. It waits, so that a block that lacks it is named."""
+        """A row with an impossible height. It is reported last, so that the error can first name a
+        block that lacks it."""
 
     def take(self, height: int) -> list[Row]:
         taken = []
         while self._next is not None:
-            own = self._next[0]
-            if not isinstance(own, int) or own < height:
+            row_height = self._next[0]
+            if not isinstance(row_height, int) or row_height < height:
                 self._stray = self._next
-            elif own == height:
+            elif row_height == height:
                 taken.append(self._next)
             else:
                 break
@@ -212,9 +220,10 @@ class _BlockRows:
     def _receipt(self, row: Row, postings: tuple[Posting, ...]) -> Receipt:
         height, position, sender, number, type_name, code, detail, minted, data = row
         index, transactions = SYSTEM_INDEX, self._rows["transactions"]
+        # The receipts after those of the transactions are the ledger's own (system receipts).
         if position < len(transactions):
             index = position
-            _, own_position, _, *named, _, _ = transactions[position]
+            _, own_position, _, *named, _, _ = transactions[position]  # sender, number and type
             if (own_position, *named) != (position, sender, number, type_name):
                 raise Damage(height, f"the transaction at position {position} has another receipt")
         receipt = Receipt(
@@ -223,7 +232,7 @@ class _BlockRows:
             client=sender,
             number=int(number),
             type=type_name,
-            code=E_DUP if code == REPEAT else code,
+            code=E_DUP if code == REPEAT else code,  # the table shows some duplicates as REPEAT
             detail=detail,
             minted=_MINTED.decode(minted),
             postings=postings,
@@ -241,8 +250,10 @@ class _BlockRows:
         if self.batch is None:
             return None
         receipts, count = tuple(self.receipts()), len(self.batch.requests)
-        own, system = receipts[:count], receipts[count:]
-        return Block(self.header, self.batch, own, self._reply_root, self.certificate, system)
+        of_requests, system = receipts[:count], receipts[count:]
+        return Block(
+            self.header, self.batch, of_requests, self._reply_root, self.certificate, system
+        )
 
     def compare(self, block: Block) -> None:
         if difference := block_difference(self._rows, block_rows(block)):

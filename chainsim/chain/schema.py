@@ -7,6 +7,15 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+# The manual's reference of these tables is generated from the docstrings below. Some of their
+# words:
+# - A *receipt* is the ledger's result of a transaction; its *postings* change balances.
+# - A *series* is one issue of a security, and a *partition* a part of a balance, such as the free
+#   one.
+# - A *verb* is a scenario's action, such as ``pay``. A *move* is an investor's change of custodian.
+# - ``expect.beside`` asks for a second run without faults, the *baseline*.
+# A column without a type may hold an integer beyond 64 bits, as text.
+
 Row = tuple[Any, ...]
 
 _OBLIGATIONS: Final = """

@@ -1,4 +1,8 @@
-"""The messages for an exception that ends a command: a full disk, or a bug in some code."""
+"""The messages for an exception that ends a command: a full disk, or a bug.
+
+The bug may be in chainsim, or in a user's own protocol or check. If a run was under way, the
+exception is a ``RunFailed``, which wraps the real error and names the run's partial folder.
+"""
 
 from __future__ import annotations
 
@@ -19,10 +23,11 @@ def disk_full_message(error: Exception) -> str:
     if number not in DISK_FULL and name not in ("SQLITE_FULL", "SQLITE_IOERR_WRITE"):
         return ""
     folder = getattr(error, "folder", None)  # set by RunFailed
-    kept = f" Partial output is in {folder}." if folder is not None else ""
+    saved = f" Partial output is in {folder}." if folder is not None else ""
     file = getattr(cause, "filename", None)
     which = f" for {file}" if file and folder is None else ""
-    return f"Error: no space is left on the disk{which}.{kept} Free some space, or write elsewhere."
+    remedy = "Free some space, or write elsewhere."
+    return f"Error: no space is left on the disk{which}.{saved} {remedy}"
 
 
 def internal_error(error: Exception) -> str:

@@ -1,4 +1,8 @@
-"""``--live``: the dashboard for ``run`` and ``replay``; plain lines without a terminal."""
+"""Starts the terminal dashboard for ``run --live`` and ``replay --live``.
+
+Without a terminal, the dashboard's events are printed as plain lines. Imports are inside the
+functions, so that commands without ``--live`` start quickly.
+"""
 
 from __future__ import annotations
 
@@ -64,8 +68,11 @@ def possible(*, as_json: bool) -> bool:
 
 
 def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
-    """Returns a ``Player`` that runs a scenario in the dashboard. Quitting saves the run; if it
-    was unfinished, it counts as interrupted, which gives exit code 130."""
+    """Returns a ``Player`` that runs a scenario in the dashboard. Quitting saves the run; if it was
+    unfinished, it counts as interrupted, which gives exit code 130.
+
+    ``is_lengthened`` says that the scenario's duration was extended for watching.
+    """
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
     from chainsim.runs.folder_writing.recorded import Played
@@ -119,10 +126,11 @@ def print_events(simulation: Simulation) -> None:
         while model.news:
             event = model.news.popleft()
             time, day = stamp(info.clock, event.at_us), info.clock.date(event.at_us)
-            if info.clock.is_real:
+            if info.clock.is_real:  # days last 24 virtual hours, so there is a time of day
                 time = f"{day} {time}"
             else:
                 time = f"{time:>10} s" + (f" ({day})" if day else "")
+            # The only business events among the news are transactions that the ledger refused.
             if isinstance(event, Business):
                 text = f"✗ refused {refusal_of(event, info, model.subjects).wordings[0]}"
             else:

@@ -1,4 +1,8 @@
-"""Checks of the installation: assertions, the four packages, and the tools of a clone."""
+"""Checks that chainsim is installed properly, and finds the tools for contributors.
+
+chainsim consists of four top-level packages, which a user's file of the same name could hide. The
+package ``tools`` is not installed; it exists only in a clone of the repository.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int
     if not roots:
         raise Refused(advice)
     if _packages.location_of("tools") not in (None, roots[0] / "tools"):
-        sys.path.insert(0, str(roots[0]))  # or it would hide the clone's package
+        sys.path.insert(0, str(roots[0]))  # another package named ``tools`` would hide the clone's
     elif str(roots[0]) not in sys.path:
         sys.path.append(str(roots[0]))
     try:

@@ -25,6 +25,7 @@ def collecting(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
     with output.writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
         options.refuse_unwritable(target)
+        # Empty an earlier report first, in case this process is killed.
         if target.is_file():
             write_file(target, b"")
     try:

@@ -1,4 +1,7 @@
-"""Options, arguments and input checks shared by several commands."""
+"""Click options, arguments and input checks that several commands share.
+
+``Refused`` is the exception for invalid input; it ends a command with a message and exit code 2.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +47,7 @@ def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[Comp
 
 recorded_run: Final[Decorator] = click.argument("run", metavar="RUN", shell_complete=complete_run)
 _VERBOSE: Final = "chainsim.verbose"
+"""The key in click's ``context.meta`` under which ``--verbose`` is stored."""
 
 as_json: Final[Decorator] = click.option(
     "--json", "as_json", is_flag=True, help="Print the result as one JSON object."
@@ -149,7 +153,7 @@ def refuse_unwritable(target: Path) -> None:
         with target.open("ab"):
             pass
         if new:
-            target.resolve().unlink()  # a link to a new file stays
+            target.resolve().unlink()  # if ``target`` is a symbolic link, the link itself stays
 
 
 def refuse_unwritable_folder(folder: Path) -> None:
@@ -216,5 +220,5 @@ def is_verbose() -> bool:
 
 
 def is_brief() -> bool:
-    """Whether to print only the main results: on a terminal, or wherever ``make run`` prints."""
+    """Whether to print only the main results: on a terminal, or if ``CHAINSIM_BRIEF`` is 1."""
     return (output.on_terminal() or os.environ.get("CHAINSIM_BRIEF") == "1") and not is_verbose()

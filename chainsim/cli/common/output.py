@@ -1,7 +1,8 @@
 """Console output: results go to standard output, progress and diagnostics to standard error.
 
 rich honours NO_COLOR, FORCE_COLOR and TERM=dumb. No information is conveyed by colour alone.
-No write fails, because ``entry`` calls ``standard_streams.protect``.
+No write fails, because the entry point has called ``standard_streams.protect``. Text may come from
+untrusted files, so ``harmless`` strips the control characters that could steer a terminal.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ def tolerate_narrow_encodings() -> None:
 
 @cache
 def _console_class() -> type[Console]:
+    """Defines the console class on first use, so that rich is imported only when needed."""
     from rich.console import Console
     from rich.segment import Segment
 
@@ -96,8 +98,7 @@ def line(text: str) -> None:
 
 
 def name_run(folder: Path, argument: str) -> None:
-    """Says which run @last or a prefix stands for. The user may have another in mind, such as one
-    whose file was refused."""
+    """Prints the run's name if ``argument`` was @last or a prefix, as the user may mean another."""
     path = Path(argument)
     if folder not in (path, path.parent) and folder.name != argument:
         line(f"\nThis is the run {folder.name}.")
@@ -162,7 +163,7 @@ def _local_program(program: str) -> str | None:
 
 
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
-    """A progress callback that prints at most one line per interval, and none in the first."""
+    """A progress callback that prints at most one line per interval, and none in the first one."""
     # This module must load even if a user's file hides one of chainsim's packages.
     from chainsim.support import wall_clock
 

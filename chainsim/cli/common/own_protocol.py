@@ -1,4 +1,8 @@
-"""Support for a user's own code: the import path, and messages for its exceptions."""
+"""Supports a user's own code in a command: its import path, and messages for its exceptions.
+
+A scenario can name the user's own protocol, Byzantine *behaviour* or *check*. When a command ends
+in an exception, this module works out whether that code is to blame.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +22,11 @@ MISUSES: Final = {
     "protocol": "it violates ConsensusProtocol (consensus/protocol.py)",
     "behaviour": "it made an invalid message or effect",
 }
-"""The ways in which a user's code can cause an exception in chainsim's. A check only reads."""
+"""Kind of user's code -> how it can cause an exception inside chainsim. A check can't, because it
+only reads."""
 
 LOADED: Final[ContextVar[UsersCode]] = ContextVar("code")
-"""The user's code in the scenario that the command loaded last."""
+"""The user's code in the scenario that the command loaded last, as name -> kind."""
 
 COMMAND: Final[ContextVar[str | None]] = ContextVar("command", default=None)
 """The value of ``--exec``."""
@@ -59,11 +64,13 @@ def error_message(error: Exception) -> str:
 
     if isinstance(error, ChildFailure | IncomparableClaims | ReturnedValue):
         return str(error)
+    # An external protocol runs in another process, so it can't be in the traceback.
     code = {name: kind for name, kind in LOADED.get({}).items() if command_of(name) is None}
     what = f"{type(error).__name__}: {error}"
     if origin := origin_of(error, code):
         place = _location(origin.function, origin.file, origin.line)
         return f"The {origin.culprit} raised {what}\n  {place}"
+    # The user's code is not in the traceback, but may have returned something invalid.
     suspect = next((name for name in code if code[name] in MISUSES), None)
     if suspect is None:
         return ""

@@ -1,7 +1,8 @@
 """Shows a run's progress on standard error, and turns Ctrl-C into a graceful stop.
 
 A terminal gets a progress bar; other streams get a plain line every 30 seconds. Progress reporting
-never affects the run.
+never affects the run. Some runs also simulate a *baseline*, the same scenario without faults,
+either alongside or afterwards; the bar covers both.
 """
 
 from __future__ import annotations
@@ -29,10 +30,12 @@ if TYPE_CHECKING:
     from concurrent.futures import BrokenExecutor
 
 REDRAW_NS: Final = 100_000_000
+"""Interval between redraws of the progress bar."""
 LINE_NS: Final = 30_000_000_000
 """Interval between progress lines when there is no terminal."""
 ECHO_NS: Final = 20_000_000
-"""Signals this close are one Ctrl-C: ``timeout`` signals the process, and then its group."""
+"""Signals this close together count as one Ctrl-C. The Unix command ``timeout`` signals the
+process, and then its group."""
 STOPPING: Final = "Interrupted: keeping what was found. Ctrl-C again stops at once."
 
 Show = Callable[[int, str], None]
@@ -49,10 +52,10 @@ def watching(
     A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does a Ctrl-C before the first
     callback, because planning the workload may take minutes and leaves nothing worth saving.
     """
-    say, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
+    in_protocol_terms, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
     shown_ns, messages = wall_clock.now_ns(), 0
-    counted_ns = shown_ns  # when the run had sent these messages
+    counted_ns = shown_ns  # the time at which the count ``messages`` was taken
     if output.animated():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
     has_begun = is_interrupted = shows_baseline = False
@@ -80,7 +83,7 @@ def watching(
                 rate = sent * 10**9 // max(1, now_ns - counted_ns)
                 shown_ns = counted_ns = now_ns
                 messages = progress.messages
-                text = say(_progress_text(progress, rate, clock))
+                text = in_protocol_terms(_progress_text(progress, rate, clock))
                 show(_completed(progress, total_us), text)
 
         yield watch
@@ -159,7 +162,7 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
                 return ExitCode.INTERNAL
         else:
             return ExitCode.OK
-    return 128 + stopped_by
+    return 128 + stopped_by  # the shell's convention for an exit caused by a signal
 
 
 def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
@@ -173,6 +176,8 @@ def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
 
 @contextmanager
 def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
+    """Calls ``handler`` for the signal ``number`` while the block runs."""
+
     def on_signal(*_: object) -> None:
         own_protocol.name_running_code()
         handler()
@@ -216,6 +221,7 @@ def display(
 
 
 def _is_of_baseline(progress: Progress) -> bool:
+    """Whether the progress is that of a baseline that runs after the scenario itself."""
     return progress.baseline is not None and progress.baseline.turn == "last"
 
 
@@ -224,6 +230,7 @@ def _completed(progress: Progress, duration_us: int) -> int:
     baseline = progress.baseline
     if baseline is None:
         return progress.now_us
+    # The baseline is simulated only from ``from_us`` on, so the total is under two durations.
     own_us = duration_us if _is_of_baseline(progress) else min(progress.now_us, duration_us)
     done_us = own_us + min(baseline.now_us, duration_us) - baseline.from_us
     return duration_us * done_us // max(1, 2 * duration_us - baseline.from_us)
@@ -238,7 +245,7 @@ def _progress_text(progress: Progress, rate: int, clock: Clock) -> str:
         time = f"run without faults: {time}"
     elif baseline is not None and baseline.now_us > baseline.from_us:
         time += f" ({_time_text(baseline.now_us, clock)} without faults)"
-    # It comes first, because a narrow terminal cuts off the end of the line.
+    # A violation comes first, because a narrow terminal cuts off the end of the line.
     alarm = f"{progress.violated} violated; " if progress.violated else ""
     return (
         f"{alarm}{time}, height {progress.height}, "

@@ -1,4 +1,8 @@
-"""Writes a proof for ``chainsim show --proof``, and checks one for ``chainsim verify``."""
+"""Writes a proof for ``chainsim show --proof``, and checks one for ``chainsim verify``.
+
+A proof is a file that shows that a quorum of validators has signed a fact, such as a payment or a
+balance. Checking it needs only the chain's genesis.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +27,17 @@ if TYPE_CHECKING:
     from chainsim.chain.browse.values import Shown
 
 
-def write_proof(folder: Path, argument: str, found: Shown, target: Path, *, as_json: bool) -> None:
-    """Proves ``found``; ``argument`` is the user's name for ``folder``. Raises ``Damage``."""
+def write_proof(folder: Path, argument: str, shown: Shown, target: Path, *, as_json: bool) -> None:
+    """Writes a proof of ``shown``, the thing that ``show`` looked up, to ``target``.
+
+    ``argument`` is the user's name for ``folder``. Raises ``Damage`` if the chain is corrupt.
+    """
     from chainsim.api.proofs import prove
 
     with options.refusing():
         if target.is_file() and target.stat().st_size and not is_proof(target):
             raise Refused(f"{target} exists and is no proof, so it was not overwritten")
-        made, notes = prove(folder, found, output.verified_blocks())
+        made, notes = prove(folder, shown, output.verified_blocks())
     write_or_refuse(target, encoded(made.proof))
     _show(target, made.signed, notes, as_json=as_json)
     if not as_json:

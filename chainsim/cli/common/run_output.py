@@ -1,4 +1,4 @@
-"""Prints the summary of a run, with the commands that may follow it."""
+"""Prints the summary of a run, and suggests the commands that the user may run next."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from scenarios.schema import Scenario
 
 MAX_COMMANDS: Final = 3
-"""The number of commands that the short summary suggests after ``show``."""
+"""The number of commands that the short summary suggests besides ``chainsim show``."""
 
 
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
@@ -32,17 +32,19 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
     brief = options.is_brief()
     if not options.is_verbose():
-        # What a change has set aside matters only if the run missed some of it.
+        # An expectation that a change of the scenario has set aside is shown only if the run
+        # missed some of it. Other expectations leave ``missed_keys`` unset.
         lines = tuple(line for line in summary.expectations if line.missed_keys != ())
         summary = replace(summary, expectations=lines)
     steps = _steps(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
+        # Validators decided with too few votes, but did not fork: suggest a run in which they do.
         steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
     print_summary(output.console(), summary, steps, brief=brief, scenario=scenario)
 
 
 def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
-    """The command that shows the run's chain, then the ``limit`` main other ones, or all."""
+    """The suggested commands: ``show``, then the ``limit`` main other ones (0 means all)."""
     steps = next_steps(summary)
     if not steps or summary.schedule:  # a protocol that ran alone has no chain
         return steps[-limit:]
@@ -50,7 +52,7 @@ def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
     if not limit:
         steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
     elif summary.ok:  # a short summary suggests a replay only after a failure
-        del steps[0]
+        del steps[0]  # the replay
     return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
 
 
@@ -62,7 +64,7 @@ def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
     if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     timeline = f"{output.invocation()} replay {folder} --timeline"
-    folder += flag(summary.protocol)
+    folder += flag(summary.protocol)  # an external protocol needs its ``--exec`` again
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
     if summary.fork and summary.fork.proofs:
         proof = shell.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")

@@ -1,4 +1,8 @@
-"""Loads a command's scenario argument."""
+"""Loads the scenario that a command's argument names, and prints the warnings about it.
+
+The argument is a built-in scenario's name, a file, or a recorded run. A user's own protocol may
+depend on Python's hash seed, so a command may restart itself under the seed that a file records.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +51,7 @@ def load(
     if to_run:
         _adopt_hash_seed(Path(argument), replaces_fixed=False)
     command = own_protocol.COMMAND.get()
+    # The loader reports a summary of each data file, and a string for any other remark.
     read: list[FileSummary | str] = []
     scenario = loading.load(
         argument,
@@ -68,7 +73,7 @@ def load(
         else:
             for warning in item.run_warnings:
                 _warn_once(f"warning: {warning}")
-    if ":" in scenario.consensus.protocol:
+    if ":" in scenario.consensus.protocol:  # a user's own, such as "module:Class"
         from chainsim.explore.generate.budget import Usage
         from chainsim.runs.users_code.variants import lost_checks_note
         from scenarios.derived_facts import declared
@@ -118,8 +123,9 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
 @contextmanager
 def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
-    """Yields a run's scenario, and the reason against a replay if the user's code is missing or
-    has changed. Such code is withheld in the block."""
+    """Yields a run's scenario, and a text that says which of the user's code is missing or has
+    changed, and so prevents a replay. Inside the block, such code is withheld: it is never
+    imported."""
     from chainsim.runs.replay import recorded_of
     from chainsim.runs.users_code.recorded_code import compare_code
     from consensus.declaring.lookup import without_users_code
@@ -139,7 +145,10 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
 
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
     """Starts the command again under a scenario's hash seed, which Python reads only at its start.
-    If that is impossible, or the user's own seed is to stay, it only warns."""
+
+    It only warns if that is impossible, or if the user has set PYTHONHASHSEED and
+    ``replaces_fixed`` is false.
+    """
     from chainsim.users_protocols.external import hash_seed
 
     seed = hash_seed.recorded_in(file)
@@ -174,5 +183,5 @@ def offered(names: Iterable[str], typed: str) -> list[CompletionItem]:
     """Shell completions: the ``names`` that start with ``typed``, or else file names."""
     from click.shell_completion import CompletionItem
 
-    found = [CompletionItem(name) for name in names if name.startswith(typed)]
-    return found or [CompletionItem(typed, type="file")]
+    matches = [CompletionItem(name) for name in names if name.startswith(typed)]
+    return matches or [CompletionItem(typed, type="file")]

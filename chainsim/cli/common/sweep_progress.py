@@ -1,4 +1,8 @@
-"""Progress display for sweeps and shrinking."""
+"""Shows the progress of sweeps and of shrinking on standard error.
+
+A *sweep* runs a scenario under random faults, once for each seed, and groups similar failures.
+*Shrinking* then looks for a smaller scenario that still fails.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +30,13 @@ def watching_sweep(
     printed = 0
     with _display(total) as (show, say):
 
-        def on_progress(found: Sweep) -> None:
+        def on_progress(sweep: Sweep) -> None:
             nonlocal printed
-            for group in found.findings.groups[printed:] if finds else ():
-                say(_failure_text(group))
-                printed += 1
-            show(found.runs, f"{title}: {_progress_text(found, total)}")
+            if finds:
+                for group in sweep.findings.groups[printed:]:
+                    say(_failure_text(group))
+                    printed += 1
+            show(sweep.runs, f"{title}: {_progress_text(sweep, total)}")
 
         yield on_progress
 
@@ -39,16 +44,17 @@ def watching_sweep(
 def _failure_text(group: Group) -> str:
     what = group.category if group.stall else group.detail  # the report describes a stall
     if ALONE in group.faults and group.kind == "safety":
-        # The report follows with the names of the account, which differ after shrinking.
+        # The protocol ran without a ledger. The final report describes this failure after
+        # shrinking, when its names differ, so the detail is left out here.
         return f"seed {group.seed} violates {group.check} ({group.conditions})"
     return f"seed {group.seed} violates {group.check} ({group.conditions}): {what}"
 
 
-def _progress_text(found: Sweep, total: int) -> str:
-    rate = max(0, found.runs - found.resumed) * 1e9 / max(1, found.wall_ns)
+def _progress_text(sweep: Sweep, total: int) -> str:
+    rate = max(0, sweep.runs - sweep.resumed) * 1e9 / max(1, sweep.wall_ns)
     speed = f"{rate:,.0f}" if rate >= 10 else rounded_rate(rate)
-    fails = f", {found.failures:,} failing" if found.failures else ""
-    return f"{found.runs:,} of {total:,} seeds{fails}, {speed}/s"
+    fails = f", {sweep.failures:,} failing" if sweep.failures else ""
+    return f"{sweep.runs:,} of {total:,} seeds{fails}, {speed}/s"
 
 
 @contextmanager

@@ -1,4 +1,9 @@
-"""Checks a proof of misbehaviour, offline, from the file alone."""
+"""Checks a file of evidence that a validator misbehaved, for ``chainsim verify``.
+
+The file has the culprit's signed messages and the validators' keys, so it can usually be checked
+alone. If its simulated run is known, the keys are derived from that run's seed and compared. "Fast"
+signatures are a simulation's cheap substitute for real ones, and need such derived keys.
+"""
 
 from __future__ import annotations
 
@@ -97,6 +102,7 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     where = f"{scenario.name}, seed {scenario.seed}"
     if content.signatures != scenario.consensus.signatures or content.chain != genesis.hash:
         return Verdict(False, f"the file belongs to another chain than {where}")
+    # The first validator set is that of the genesis. The file has it only in epochs 0 and 1.
     first = {0: content.committee, 1: content.committee_before}.get(content.epoch)
     members = (*content.committee, *content.committee_before)
     if (first is not None and first != genesis.committee.members) or not all(

@@ -1,4 +1,8 @@
-"""``chainsim exhaust``: bounded model checking over every order of events."""
+"""``chainsim exhaust``: bounded model checking over every order of events.
+
+*Reductions* skip orders that can't matter, and merge symmetric states. A *schedule* is the list of
+steps that leads to a violation; it is saved as a counterexample.
+"""
 
 from __future__ import annotations
 
@@ -83,26 +87,29 @@ def command(
         raise Refused(f"{file}: {error}") from None
     limit_s = None if limit is None else options.seconds("--time", limit)
     options.refuse_unwritable_folder(out)
-    # The reductions assume the shipped rules. They may find a subclass's flaw, but can't clear it.
+    # The reductions assume the rules of the built-in protocols. They may find a flaw in a user's
+    # subclass, but can't prove that it has none. So its search is repeated without them.
     unreduced = replace(bound, plain=True, symmetry=False)
     while True:
         search = Search(bound, setting_of(scenario, bound))
-        with _watching() as tell:
-            coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)
+        with _watching() as on_progress:
+            coverage = search.run(
+                limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=on_progress
+            )
         is_sound = scenario.consensus.protocol in PROTOCOLS or bound == unreduced
         if is_sound or coverage.stop is not Stop.COMPLETE:
             break
         bound = unreduced
         if limit_s is not None:
             limit_s -= coverage.wall_ns / 1e9
-    schedule, where = None, ""
+    schedule, schedule_file = None, ""
     if coverage.found is not None:
         schedule = schedule_of(search, scenario, coverage.found)
         with output.writing(f"to {out}"):
-            where = write(out, scenario.name, schedule).as_posix()
+            schedule_file = write(out, scenario.name, schedule).as_posix()
     code = ExitCode.OK if schedule is None else _code(schedule)
     code = ExitCode.INTERRUPTED if coverage.stop is Stop.INTERRUPTED else code
-    _show(search, coverage, schedule, where, code, as_json=as_json)
+    _show(search, coverage, schedule, schedule_file, code, as_json=as_json)
     return code
 
 
@@ -112,10 +119,10 @@ def _code(schedule: SavedSchedule) -> ExitCode:
 
 def memory_bytes(text: str) -> int:
     """Parses a size such as ``2GB`` or ``500MB``. Raises ``Refused``."""
-    found = re.fullmatch(r"([0-9]{1,6}) ?(MB|GB)", text)
-    if found is None or not int(found[1]):
+    size = re.fullmatch(r"([0-9]{1,6}) ?(MB|GB)", text)
+    if size is None or not int(size[1]):
         raise Refused(f'--memory: expected a size like 500MB or 2GB, got "{text}"')
-    return int(found[1]) * UNITS[found[2]]
+    return int(size[1]) * UNITS[size[2]]
 
 
 @contextmanager
@@ -197,14 +204,15 @@ def _show(
 
 
 def _replay(path: Path) -> ExitCode:
+    """Replays a saved counterexample, and prints its steps up to the violation."""
     from chainsim.explore.exhaust.schedule import play, read
 
     schedule = read(path)
     output.write(f"Bound: {schedule.bound.words()}\n")
-    for step, fault in play(schedule):
+    for step, violation in play(schedule):
         output.write(f"  {step.to}  <-  {' · '.join(step.events)}\n")
-        if fault:
-            output.write(f"VIOLATED: {fault}\n")
+        if violation:
+            output.write(f"VIOLATED: {violation}\n")
             return _code(schedule)
     output.write(
         f"No property is violated any more; {schedule.check} was when the file was written.\n"

@@ -1,4 +1,8 @@
-"""``chainsim explore``: many seeds of one scenario, each with faults of its own."""
+"""``chainsim explore``: runs one scenario with many seeds, each with random faults of its own.
+
+Such a series of runs is a *sweep*. This module parses the options and prints the report;
+``chainsim.api.exploring`` does the work.
+"""
 
 from __future__ import annotations
 
@@ -155,6 +159,7 @@ def command(
             attackers=",".join(attackers) if attackers else None,
             **plan_fields,
         )
+        # Each row of varied settings gets its own sweep; a point is the row as PATH=VALUE texts.
         points = [list(map("=".join, row.items())) for row in rows]
         bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
         with interruptible():
@@ -177,6 +182,7 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
         return
     from chainsim.explore.sweep.terminal import render
 
+    # The report suggests commands, which need ``--exec`` for an external protocol.
     flags = [flag(job.base.consensus.protocol) for job in plans]
     context = click.get_current_context(silent=True)
     arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
@@ -188,10 +194,10 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
 
 def seed_range(text: str) -> tuple[int, int]:
     """Parse ``N`` (from 0) or ``N:M`` into a half-open range of seeds."""
-    found = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
-    if found is None:
+    match = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
+    if match is None:
         raise Refused(f'--seeds: expected N or N:M, like 1000 or 500:600, got "{text}"')
-    first, last = (0, int(found[1])) if found[2] is None else (int(found[1]), int(found[2]))
+    first, last = (0, int(match[1])) if match[2] is None else (int(match[1]), int(match[2]))
     if not first < last <= MAX_SEED:
         raise Refused(f'--seeds: "{text}" holds no seeds')
     return first, last

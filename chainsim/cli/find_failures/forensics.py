@@ -1,4 +1,9 @@
-"""``chainsim forensics``: identifies the validators that caused a fork, and writes evidence."""
+"""``chainsim forensics``: identifies the validators that caused a fork, and writes evidence.
+
+The proofs come from the signed messages in the honest validators' logs. Unless the run has stored
+what those logs show, it is replayed. If the replay *diverges* from the recording, the recorded
+*milestones* (protocol steps, such as a commit) stand in for the logs.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +52,7 @@ def command(run: str, as_json: bool) -> int:
 
 
 def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
+    """``lost_code`` says which of the user's code is missing or has changed; usually empty."""
     from chainsim.cli.common.progress import watching
     from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
@@ -61,18 +67,18 @@ def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: b
 
     try:
         with watching(scenario) as progress:
-            found = investigate_run(scenario, folder, progress, lost_code)
+            investigation = investigate_run(scenario, folder, progress, lost_code)
     except NotReproducible as error:
         output.note(f"{folder}: {error}")
         return _show_recorded(folder, scenario, as_json=as_json)
-    if found.interrupted:
+    if investigation.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED
     with output.writing(f"to {folder}"):
-        files = write_found(folder, found.findings.proofs, found.origin)
-    if found.divergence:
-        output.note(f"{folder}: {found.divergence}\n{AFTER_DIVERGENCE}")
-    _show(folder, found, files, protocol, as_json=as_json)
+        files = write_found(folder, investigation.findings.proofs, investigation.origin)
+    if investigation.divergence:
+        output.note(f"{folder}: {investigation.divergence}\n{AFTER_DIVERGENCE}")
+    _show(folder, investigation, files, protocol, as_json=as_json)
     return ExitCode.OK
 
 
@@ -117,7 +123,7 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
 
 def _show(
     folder: Path,
-    found: Investigation,
+    investigation: Investigation,
     files: tuple[Path, ...],
     protocol: Declaration,
     *,
@@ -126,15 +132,18 @@ def _show(
     from chainsim.support.text.prose import sentences
     from chainsim.trace.unsafe_quorum import NOT_GUILTY, unsafe_quorum
 
-    forks, committees = found.findings.forks, found.origin.committees
+    forks, committees = investigation.findings.forks, investigation.origin.committees
     epochs = (fork.first.epoch for fork in forks)
+    # With a quorum that was set too small, even honest validators can fork.
     unsafe = unsafe_quorum(committees[epoch] for epoch in epochs if epoch in committees)
+    # Each proof is (culprit, kind of misbehaviour, file): the new ones, then the recorded ones.
     proofs = [
         (proof.culprit, proof.kind, path.as_posix())
-        for proof, path in zip(found.findings.proofs, files, strict=True)
+        for proof, path in zip(investigation.findings.proofs, files, strict=True)
     ]
     proofs += [
-        (line.node, line.kind, (folder / line.evidence).as_posix()) for line in found.recorded
+        (line.node, line.kind, (folder / line.evidence).as_posix())
+        for line in investigation.recorded
     ]
     culprits = list(dict.fromkeys(culprit for culprit, _, _ in proofs))
     if as_json:
@@ -152,14 +161,14 @@ def _show(
             "proofs": [
                 {"node": culprit, "kind": kind, "evidence": path} for culprit, kind, path in proofs
             ],
-            "complete": not found.divergence,
+            "complete": not investigation.divergence,
         }
         output.write_json({**result, "unsafe_quorum": unsafe} if unsafe else result)
         return
-    read = ", ".join(found.honest)
+    honest_ids = ", ".join(investigation.honest)
     if not forks:
-        what = "recorded milestones" if found.divergence else "logs"
-        output.write(f"No fork: the {what} of {read} agree on every block.\n")
+        what = "recorded milestones" if investigation.divergence else "logs"
+        output.write(f"No fork: the {what} of {honest_ids} agree on every block.\n")
         return
     one, other = forks[0].first, forks[0].second
     where = f"of views {one.view} and {other.view}"
@@ -168,15 +177,15 @@ def _show(
     first = f"First fork at sequence {one.sequence}: two batches, {where}."
     lines = [
         f"{protocol.say(first)} Forks: {len(forks)}, one for each disputed height.",
-        f"Logs read: {read}. Provably guilty: {', '.join(culprits) or 'none'}.",
+        f"Logs read: {honest_ids}. Provably guilty: {', '.join(culprits) or 'none'}.",
     ]
     lines += [f"  {culprit}  {kind}  {path}" for culprit, kind, path in proofs]
     if unsafe:
         lines.append(sentences([unsafe.explanation, NOT_GUILTY]))
-    elif len(culprits) <= found.f:
+    elif len(culprits) <= investigation.f:
         lines.append(
-            f"A fork needs more than {found.f} Byzantine validators. There is no proof against "
-            "validators that lost their logs, or whose messages no honest validator kept."
+            f"A fork needs more than {investigation.f} Byzantine validators. There is no proof "
+            "against validators that lost their logs, or whose messages no honest validator kept."
         )
     if proofs:
         lines.append(f"Check one: {output.invocation()} verify {shell.quote(proofs[0][2])}")

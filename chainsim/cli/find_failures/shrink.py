@@ -1,4 +1,4 @@
-"""``chainsim shrink``: the smallest scenario that fails like a recorded run."""
+"""``chainsim shrink``: finds the smallest scenario that fails like a recorded run."""
 
 from __future__ import annotations
 
@@ -66,8 +66,10 @@ def command(
     options.refuse_unwritable(target)
     with interruptible(), time_limit(limit_s):
         try:
-            with watching_shrink() as tell:
-                small = shrink(scenario, check, limit_s=limit_s, max_events=max_events, tell=tell)
+            with watching_shrink() as on_step:
+                small = shrink(
+                    scenario, check, limit_s=limit_s, max_events=max_events, tell=on_step
+                )
         except NothingFails as error:
             raise Refused(f"{source} can't be shrunk: {error}") from None
         except Abandoned:
@@ -80,6 +82,7 @@ def command(
             keep_regression(Terminal(), small.described(), small.check, origin)
         before = len(scenario.faults), len(scenario.validators)
         _show(small, target, before, as_json=as_json)
+        # Only an external protocol has a flag. For it, also save a run, to show its timeline.
         if flag(scenario.consensus.protocol):
             out = RUNS if run.endswith(".toml") else source.parent
             with suppress(Abandoned):
@@ -89,6 +92,7 @@ def command(
 
 
 def _detail(small: Shrunk) -> str:
+    """The description of the violation in the shrunk scenario."""
     from chainsim.explore.shrink.listing import as_told
 
     failure = next(found for found in small.outcome.found if found.check == small.check)
@@ -96,6 +100,7 @@ def _detail(small: Shrunk) -> str:
 
 
 def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool) -> None:
+    """Prints the result. ``before`` is the original's numbers of faults and of validators."""
     faults, validators = len(small.scenario.faults), len(small.scenario.validators)
     if as_json:
         result = {
@@ -124,6 +129,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
         shown += " --spec"
     remaining = "".join(f"{line}\n" for line in remaining_lines(small.scenario))
     sizes = f"validators {before[1]} -> {validators}"
+    # A schedule is a fixed list of steps for the protocol alone, and has no faults.
     if small.scenario.schedule is None:
         sizes = f"faults {before[0]} -> {faults}, {sizes}, size"
     else:

@@ -1,4 +1,8 @@
-"""``chainsim verify``: checks a stored chain or a proof, offline."""
+"""``chainsim verify``: checks a stored chain, a proof or evidence, offline.
+
+A *proof* shows that a quorum signed a fact, such as a payment. *Evidence* shows that a validator
+misbehaved. The command tells from its argument which of the three it is given.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,7 @@ def _folder(argument: str) -> Path | None:
         return None if is_file else run_folder.find(argument)
     with options.refusing():
         if (path / run_folder.SUMMARY).is_file() and (path / run_folder.SCENARIO).is_file():
-            return run_folder.find(argument)  # it refuses a later format
+            return run_folder.find(argument)  # this refuses a folder from a newer chainsim
         if run_folder.is_validator(path) or (path / run_folder.CHAIN).is_file():
             return path
         for inner in sorted(path.iterdir()):
@@ -83,6 +87,7 @@ def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
         trusted = None if genesis is None else read_genesis(genesis)
         result = verify_folder(folder, trusted, output.verified_blocks())
     if genesis and trusted and result.problem and result.chain not in ("", trusted.hash.hex()):
+        # The chain has another genesis than the trusted one; the files may show why.
         message = result.problem.message + hint_for_files(genesis)
         result = replace(result, problem=replace(result.problem, message=message))
     if as_json:

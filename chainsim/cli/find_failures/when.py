@@ -60,21 +60,23 @@ def command(
 
     source, scenario = load_run_or_file(run)
     try:
-        with interruptible(), watching("moments") as tell, executor_for(jobs) as executor:
-            found = likelihood(scenario, check, executor, points=points, tries=tries, tell=tell)
+        with interruptible(), watching("moments") as on_progress, executor_for(jobs) as executor:
+            estimate = likelihood(
+                scenario, check, executor, points=points, tries=tries, tell=on_progress
+            )
     except NothingFails as error:
         raise Refused(f"{source} doesn't fail: {error}") from None
-    _show(found, source, as_json=as_json)
-    return ExitCode.INTERRUPTED if found.interrupted else ExitCode.OK
+    _show(estimate, source, as_json=as_json)
+    return ExitCode.INTERRUPTED if estimate.interrupted else ExitCode.OK
 
 
-def _show(found: Likelihood, source: Path, *, as_json: bool) -> None:
+def _show(estimate: Likelihood, source: Path, *, as_json: bool) -> None:
     if as_json:
         result = {
             "run": source.as_posix(),
-            "check": found.check,
-            "detail": found.detail,
-            "failed_us": found.failed_us,
+            "check": estimate.check,
+            "detail": estimate.detail,
+            "failed_us": estimate.failed_us,
             "points": [
                 {
                     "at_us": point.at_us,
@@ -83,18 +85,18 @@ def _show(found: Likelihood, source: Path, *, as_json: bool) -> None:
                     "share": round(point.share, 4),
                     "interval": [round(bound, 4) for bound in point.interval],
                 }
-                for point in found.points
+                for point in estimate.points
             ],
-            "rise_us": [point.at_us for point in found.rise] if found.rises else [],
-            "events": list(found.events),
-            "interrupted": found.interrupted,
+            "rise_us": [point.at_us for point in estimate.rise] if estimate.rises else [],
+            "events": list(estimate.events),
+            "interrupted": estimate.interrupted,
         }
         output.write_json(result)
         return
-    output.console().print(render(found))
+    output.console().print(render(estimate))
 
 
-def render(found: Likelihood) -> RenderableType:
+def render(estimate: Likelihood) -> RenderableType:
     """Renders the failure rate over time, and the events during its steepest rise."""
     from rich.console import Group
     from rich.table import Table
@@ -105,7 +107,7 @@ def render(found: Likelihood) -> RenderableType:
     table.add_column("runs that still fail", min_width=WIDTH)
     table.add_column("share", justify="right")
     table.add_column("95 %", style="dim", justify="right")
-    for point in found.points:
+    for point in estimate.points:
         low, high = point.interval
         bar = round(point.share * WIDTH)
         table.add_row(
@@ -114,10 +116,10 @@ def render(found: Likelihood) -> RenderableType:
             f"{point.share:.0%}",
             f"{low:.0%} to {high:.0%}",
         )
-    head = f"{found.check} at {found.failed_us / 1e6:.3f} s: {found.detail}"
+    head = f"{estimate.check} at {estimate.failed_us / 1e6:.3f} s: {estimate.detail}"
     lines: list[RenderableType] = [Text(head, style="bold"), table]
-    if found.rises:
-        first, last = found.rise
+    if estimate.rises:
+        first, last = estimate.rise
         span = f"{first.at_us / 1e6:.3f} s and {last.at_us / 1e6:.3f} s"
         lines.append(
             Text(
@@ -125,8 +127,8 @@ def render(found: Likelihood) -> RenderableType:
                 f"{last.share:.0%}:"
             )
         )
-        lines += [Text(f"  {event}") for event in found.events or ("no recorded event",)]
-    elif not found.interrupted:
+        lines += [Text(f"  {event}") for event in estimate.events or ("no recorded event",)]
+    elif not estimate.interrupted:
         lines.append(
             Text("The failure rate never rises: the run fails regardless of random draws.")
         )

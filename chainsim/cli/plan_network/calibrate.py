@@ -27,6 +27,7 @@ fsync = "{0.fsync_us}us"  # a simulated fsync takes one to two times this value
 # Half a round trip over TLS on loopback. Between machines, use your own measurements.
 latency = {{ kind = "constant", value = "{0.one_way_us}us" }}
 """
+"""The TOML tables to print; ``{0}`` is the measured costs."""
 
 
 @click.command("calibrate")
@@ -54,11 +55,13 @@ def command(
     from chainsim.processes.local.child import ProcessFailed
     from scenarios.loader import resolved_toml
 
-    if overrides if scenario is None else as_json:
+    has_stray_option = bool(overrides) if scenario is None else as_json
+    if has_stray_option:
         raise Refused("--set requires a scenario, and --json can't be used with one")
     loaded = None if scenario is None else load(scenario, overrides)
     if loaded is not None:
         require_internal(loaded.consensus.protocol, "calibrate")
+        # Refuse, before measuring, a scenario that real processes can't run.
         real_run.possible(msgspec.structs.replace(loaded, faults=()), skip_faults=False)
     with refusing():
         costs = measure(disk)

@@ -95,6 +95,7 @@ def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
         if any(name.startswith(argument) for name in run_folder.finished()):
             raise Refused(str(error)) from None
         return argument, f"the file {argument}"
+    # Only the run of a deployed network has its genesis as a file.
     if not has_trades and (folder / run_folder.GENESIS).exists():
         raise Refused("a deployed network has no workload to run again: add --trades 10000/day")
     return str(folder / run_folder.SCENARIO), f"the run {folder}, with the settings it recorded"

@@ -1,4 +1,9 @@
-"""The text output of ``chainsim costs``: the figures, then the assumptions behind them."""
+"""The text output of ``chainsim costs``: the figures, then the assumptions behind them.
+
+The figures of one short run are projected over a *horizon* of years, business days and market
+hours; ``ALWAYS_OPEN`` is the default, one year around the clock. A column whose heading begins with
+">" is aligned to the right.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +20,7 @@ from chainsim.studies.planning.horizon import ALWAYS_OPEN
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 
 MAX_LINKS: Final = 12
+"""Maximum number of routes between cities that get a row of their own."""
 DISK_PARTS: Final = {
     "a validator, at its peak": "total",
     "  two snapshots": "snapshot_bytes",
@@ -22,6 +28,7 @@ DISK_PARTS: Final = {
     "  state changes since then": "delta_bytes",
     "  vote log": "log_bytes",
 }
+"""Row label -> the attribute of a validator's disk use."""
 
 
 def show(result: Priced, overrides: Sequence[str]) -> None:
@@ -40,7 +47,9 @@ def show(result: Priced, overrides: Sequence[str]) -> None:
         console.print()
         console.print(table)
     assumptions = grid("", "", header=False)
-    assumptions.add_row("settings", ", ".join((costs.source, *(f"--set {it}" for it in overrides))))
+    assumptions.add_row(
+        "settings", ", ".join((costs.source, *(f"--set {setting}" for setting in overrides)))
+    )
     for label, text in result.assumptions:
         assumptions.add_row(label, text)
     console.print(section("Assumptions", assumptions))
@@ -60,9 +69,11 @@ def _traffic(costs: Costs) -> Table:
     table = grid("traffic", ">per day", ">per transaction", *total)
     for label, links in rows.items():
         measured = sum(costs.lines.get(link, 0) for link in links)
-        each = byte_count(round(measured / costs.final)) if costs.final else "-"
-        daily, in_all = (byte_count(sum(it[link] for link in links)) for it in (day, whole))
-        table.add_row(label, daily, each, *[in_all] * len(total))
+        per_transaction = byte_count(round(measured / costs.final)) if costs.final else "-"
+        daily, in_all = (
+            byte_count(sum(traffic[link] for link in links)) for traffic in (day, whole)
+        )
+        table.add_row(label, daily, per_transaction, *([in_all] if total else []))
     return table
 
 
@@ -89,10 +100,10 @@ def _years(result: Priced) -> Table:
     """A table of each year's traffic and final disk space, and a total for all years."""
     sizes = (">traffic", ">between cities", ">validator disk", ">archive")
     table = grid("year", ">transactions", *sizes)
-    for label, it in (*enumerate(result.report.years, 1), ("all", result.total)):
-        counts = (it.traffic_bytes, it.between_cities_bytes, it.validator_disk_bytes)
-        cells = map(byte_count, (*counts, it.archive_bytes))
-        table.add_row(str(label), f"{it.transactions:,}", *cells)
+    for label, year in (*enumerate(result.report.years, 1), ("all", result.total)):
+        counts = (year.traffic_bytes, year.between_cities_bytes, year.validator_disk_bytes)
+        cells = map(byte_count, (*counts, year.archive_bytes))
+        table.add_row(str(label), f"{year.transactions:,}", *cells)
     return table
 
 

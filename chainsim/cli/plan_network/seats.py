@@ -1,4 +1,7 @@
-"""``chainsim seats``: the coalitions that can halt or fork a validator set, and its downtime."""
+"""``chainsim seats``: the coalitions that can halt or fork a validator set, and its downtime.
+
+A *seat* is a place in the validator set. ``chainsim.api.seats`` does the calculation.
+"""
 
 from __future__ import annotations
 
@@ -39,31 +42,31 @@ def command(
     from chainsim.api.seats import Seats
 
     loaded = load(scenario, overrides)
-    found = Seats(loaded, add, remove, move)
-    for warning in found.warnings:
+    seats = Seats(loaded, add, remove, move)
+    for warning in seats.warnings:
         output.note(f"note: {warning}")
     if as_json:
-        output.write_json(found.report)
+        output.write_json(seats.report)
     else:
-        _show(loaded, found)
+        _show(loaded, seats)
         output.line("To see what a group could do to a market, use the command attack.")
 
 
-def _show(scenario: Scenario, found: Seats) -> None:
+def _show(scenario: Scenario, seats: Seats) -> None:
     from chainsim.report.terminal.downtime import assumptions_view, downtime_view
     from chainsim.report.terminal.seats import committee_view, placement_warning
     from chainsim.results.figures.validators.coalitions import leaders_among
 
     console = output.console()
-    for name, members in found.sets.items():
+    for name, members in seats.sets.items():
         if name == "changed":
             console.print()
-        label = name if len(found.sets) > 1 else ""
+        label = name if len(seats.sets) > 1 else ""
         console.print(committee_view(scenario, members, label))
-        if warning := placement_warning(members, found.fault_bound):
+        if warning := placement_warning(members, seats.fault_bound):
             console.print(warning, style="yellow")
-        if found.downtime:
+        if seats.downtime:
             leaders = leaders_among(scenario, (member.id for member in members))
-            console.print(downtime_view(found.downtime[name], len(leaders)))
-    if found.downtime:
-        console.print(assumptions_view(found.downtime.values()))
+            console.print(downtime_view(seats.downtime[name], len(leaders)))
+    if seats.downtime:
+        console.print(assumptions_view(seats.downtime.values()))

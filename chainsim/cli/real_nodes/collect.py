@@ -1,4 +1,8 @@
-"""``chainsim collect``: merges the traces of a deployed network into a run folder."""
+"""``chainsim collect``: merges the traces of a deployed network into a run folder.
+
+Each real node records its own events in a *trace*. The merged traces are checked and summarised
+like a simulated run, and notes say what could not be judged because some are incomplete.
+"""
 
 from __future__ import annotations
 
@@ -37,39 +41,40 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     from chainsim.runs.folder_writing.recorded import run_recorded
 
     with refusing():
-        found = Collection(folders, error_us)
-        summary = run_recorded(found.scenario, out, "milestones", player=found.play)
-        write_file(Path(summary.run_dir) / GENESIS, (found.folder.path / GENESIS).read_bytes())
-    show(summary, found.scenario, as_json=as_json)
-    if (real := found.real_calendar) is None:
+        traces = Collection(folders, error_us)
+        summary = run_recorded(traces.scenario, out, "milestones", player=traces.play)
+        write_file(Path(summary.run_dir) / GENESIS, (traces.folder.path / GENESIS).read_bytes())
+    show(summary, traces.scenario, as_json=as_json)
+    # Say by which calendar a payment counts as late: the real one, or the ledger's business days.
+    if (real := traces.real_calendar) is None:
         output.note("Lateness follows the ledger's days, because its dates are historical.")
     else:
-        is_mixed = found.folder.spec.genesis.first_business_day < real.since
+        is_mixed = traces.folder.spec.genesis.first_business_day < real.since
         output.note(
             "Lateness follows the real calendar: a payment day ends at midnight on this machine."
             + (f" Before {real.since}, it follows the ledger's days." if is_mixed else "")
         )
-    if found.cut:
+    if traces.cut:
         output.note(
-            f"The traces of {', '.join(found.cut)} have lost their ends, as in a power cut. "
+            f"The traces of {', '.join(traces.cut)} have lost their ends, as in a power cut. "
             "Blocks and balances are complete, from the archives; checks that need every record "
             "are not judged."
         )
-    if found.absent:
-        output.note(f"Not judged, for lack of a complete trace: {', '.join(found.absent)}.")
-    if found.cut_clients:
+    if traces.absent:
+        output.note(f"Not judged, for lack of a complete trace: {', '.join(traces.absent)}.")
+    if traces.cut_clients:
         output.note(
-            f"The traces of {', '.join(found.cut_clients)} break off, as after a power cut or a "
+            f"The traces of {', '.join(traces.cut_clients)} break off, as after a power cut or a "
             "kill. The export has all their executed requests; the summary counts only recorded "
             "requests and results."
         )
-    if found.uncollected:
+    if traces.uncollected:
         output.note(
-            f"The requests of {', '.join(found.uncollected)} are not judged or counted: their "
+            f"The requests of {', '.join(traces.uncollected)} are not judged or counted: their "
             "folders were not collected."
         )
-    explained = {*found.cut_clients, *found.uncollected}
-    if others := [id_ for id_ in found.unknown if id_ not in explained]:
+    explained = {*traces.cut_clients, *traces.uncollected}
+    if others := [id_ for id_ in traces.unknown if id_ not in explained]:
         output.note(
             f"Not judged: the chain has requests of {', '.join(others)} that are in no "
             "trace. If the copies are complete and no backup was restored, the key was also used "

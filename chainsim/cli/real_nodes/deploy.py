@@ -1,4 +1,8 @@
-"""``chainsim deploy``: creates the node folders for a network on several machines."""
+"""``chainsim deploy``: creates the node folders for a network on several machines.
+
+The command also adds an institution to a running network (``--join``). If a network has lost its
+quorum for good, three further options start a *successor*: a new chain that continues its state.
+"""
 
 from __future__ import annotations
 
@@ -118,6 +122,7 @@ def command(
         sites = deploy(loaded, out, machines, port)
     rows = []
     for name, site in sites.items():
+        # A site has a validator's addresses. A party that only sends transactions has none.
         what = "party" if site is None else f"validator on {site.peers}, metrics on {site.metrics}"
         rows.append((str(out / name), what))
     output.write("".join(f"{line}\n" for line in aligned(rows)))
@@ -137,6 +142,7 @@ def command(
 
 
 def _join(public: Path, name: str, out: Path, hosts: list[str], port: int) -> None:
+    """Creates a new institution's folder, and prints the transactions that will admit it."""
     from chainsim.processes.deployed.folder import OBSERVER
     from chainsim.processes.deployed.join import join
 

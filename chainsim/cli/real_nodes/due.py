@@ -1,4 +1,9 @@
-"""``chainsim submit --due``: shows the steps that are due, and writes them as a file."""
+"""``chainsim submit --due``: lists the routine transactions that are due on a real network.
+
+Nothing happens on the ledger by itself: some party must send each *step*, such as opening a
+business day or paying a coupon. With ``--out``, the party's own steps are written to a file that it
+can submit.
+"""
 
 from __future__ import annotations
 
@@ -62,50 +67,59 @@ def show(
 
     with refusing():
         folder = Folder(path)
-        height, found = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
-    ready, today = found.ready_for(folder.id), routine.calendar_date(folder, found.business_day)
+        height, agenda = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
+    ready, today = agenda.ready_for(folder.id), routine.calendar_date(folder, agenda.business_day)
     if out is not None:
         write_or_refuse(out, routine.file_text(ready, height))
-        if early := [it.due for it in ready if it.due > routine.local_date()]:
+        if early := [step.due for step in ready if step.due > routine.local_date()]:
             output.note(
                 f"Warning: {out} has {plural(len(early), 'step')} dated after today, up to "
                 f"{max(early)}. Sending it opens days and pays early, which can't be undone."
             )
-    if found.until < (date.date() if date else routine.local_date()):
+    if agenda.until < (date.date() if date else routine.local_date()):
         remedy = "send these steps, and ask again" if date else "give --date for later days"
-        output.note(f"The ledger is far behind, so the list ends on {found.until}: {remedy}.")
+        output.note(f"The ledger is far behind, so the list ends on {agenda.until}: {remedy}.")
     if as_json:
         steps = [
-            {"due": it.due, "type": it.type, "body": dict(it.fields), "senders": it.senders}
-            | {"needs": it.needs, "overdue": found.is_overdue(it, today), "ready": it in ready}
-            | {"cost": msgspec.to_builtins(it.cost)}
-            for it in found.steps
+            {"due": step.due, "type": step.type, "body": dict(step.fields), "senders": step.senders}
+            | {
+                "needs": step.needs,
+                "overdue": agenda.is_overdue(step, today),
+                "ready": step in ready,
+            }
+            | {"cost": msgspec.to_builtins(step.cost)}
+            for step in agenda.steps
         ]
-        days = {"business_day": found.business_day, "until": found.until}
-        listing = {"steps": steps, "queued": found.queued, "exit_code": int(ExitCode.OK)}
+        days = {"business_day": agenda.business_day, "until": agenda.until}
+        listing = {"steps": steps, "queued": agenda.queued, "exit_code": int(ExitCode.OK)}
         output.write_json({"height": height, **days, **listing})
         return ExitCode.OK
-    lines = _lines(found, height, today, dict(folder.spec.genesis.decimals))
+    lines = _lines(agenda, height, today, dict(folder.spec.genesis.decimals))
     output.write("\n".join(lines) + "\n")
     if out is not None:
         output.write(f"Wrote {plural(len(ready), 'step')} of {folder.id} to {out}.\n")
     return ExitCode.OK
 
 
-def _lines(found: Due, height: int, today: datetime.date, decimals: Decimals) -> Iterator[str]:
-    day = f"the business day is {found.business_day}" if found.business_day else "no day is open"
-    count = plural(len(found.steps), "step") if found.steps else "nothing"
-    yield f"At height {height}, {day}. Due by {found.until}: {count}."
-    for it in found.steps:
-        state = "overdue" if found.is_overdue(it, today) else "coming" if it.due > today else "due"
-        body = ", ".join(f"{k} = {v if k == 'date' else json.dumps(v)}" for k, v in it.fields)
-        needs = f"; needs {it.needs}" if it.needs else ""
-        yield f"  {state:7} {it.due}  {' or '.join(it.senders)}: {it.type} {body}".rstrip() + needs
-        if cost := it.cost:
+def _lines(agenda: Due, height: int, today: datetime.date, decimals: Decimals) -> Iterator[str]:
+    day = f"the business day is {agenda.business_day}" if agenda.business_day else "no day is open"
+    count = plural(len(agenda.steps), "step") if agenda.steps else "nothing"
+    yield f"At height {height}, {day}. Due by {agenda.until}: {count}."
+    for step in agenda.steps:
+        state = (
+            "overdue" if agenda.is_overdue(step, today) else "coming" if step.due > today else "due"
+        )
+        body = ", ".join(f"{k} = {v if k == 'date' else json.dumps(v)}" for k, v in step.fields)
+        needs = f"; needs {step.needs}" if step.needs else ""
+        yield (
+            f"  {state:7} {step.due}  {' or '.join(step.senders)}: {step.type} {body}".rstrip()
+            + needs
+        )
+        if cost := step.cost:
             owed, short = (
                 amount(n, cost.currency, decimals=decimals) for n in (cost.amount, cost.shortfall)
             )
             lack = f", and is {short} short" if cost.shortfall else ""
             yield f"{'':22}{cost.account} owes {owed}{lack}"
-    if found.queued:
-        yield f"Queued payments and matched trades, which settle by themselves: {found.queued:,}."
+    if agenda.queued:
+        yield f"Queued payments and matched trades, which settle by themselves: {agenda.queued:,}."

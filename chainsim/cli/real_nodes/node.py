@@ -1,4 +1,4 @@
-"""``chainsim node``: one validator of a deployed network."""
+"""``chainsim node``: runs one validator of a deployed network, or renews its key."""
 
 from __future__ import annotations
 
@@ -41,26 +41,26 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
     from chainsim.support import event_loop
 
     with refusing(f"Free some space for {folder}, and run the command again"):
-        found = validator_folder(folder)
+        node = validator_folder(folder)
         if new_key:
-            checked_records(found)  # an edited file must not cost the key
-            key, is_lost = renew(found)
+            checked_records(node)  # refuse an edited folder before its key is replaced
+            key, is_lost = renew(node)
             what = "an empty disk and a new key in place of the old" if is_lost else "a further key"
             output.note(f"{WITHOUT_QUORUM}.")
             output.note(
-                f"{found.id} has {what}. Start it; then another member submits VALIDATOR_UPDATE "
+                f"{node.id} has {what}. Start it; then another member submits VALIDATOR_UPDATE "
                 "with this --body and --request FILE, for a quorum of members to sign:"
             )
             output.write(
-                f'change = "rotate", validator = "{found.id}", public_key = "{key.hex()}"\n'
+                f'change = "rotate", validator = "{node.id}", public_key = "{key.hex()}"\n'
             )
             return
-        log.write_to(sys.stderr, found.id, log_level, as_json=log_json)
-        with Service.opened(found, role_of(found)) as service:
+        log.write_to(sys.stderr, node.id, log_level, as_json=log_json)
+        with Service.opened(node, role_of(node)) as service:
             try:
                 event_loop.run(service.live)
             except OSError as error:
-                if error.errno in DISK_FULL:  # while it starts; later it waits for space
+                if error.errno in DISK_FULL:  # only at the start; a running node waits for space
                     raise
                 log.error("failed", reason=error.strerror, file=str(error.filename or folder))
                 raise Exit(ExitCode.INTERNAL) from None

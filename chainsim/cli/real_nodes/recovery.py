@@ -1,4 +1,9 @@
-"""The options of ``chainsim deploy`` that start a successor network."""
+"""The options of ``chainsim deploy`` that start a successor network.
+
+If a network has lost its quorum for good, a *successor* chain continues from the survivors' latest
+certified state. ``--replace`` makes keys for an institution whose folder was destroyed,
+``--recover`` writes the successor's definition, and ``--apply`` moves each folder over to it.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,7 @@ def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -
     first = paths[0]
     is_run = run_folder.means_last(str(first)) or (first / run_folder.SUMMARY).exists()
     if len(paths) == 1 and is_run:
+        # A rehearsal: replay a simulated run, and recover from its survivors' disks.
         run = run_folder.find(str(first))
         scenario = load_recorded(run, to_run=True)
         require_internal(scenario.consensus.protocol, "deploy")
@@ -58,17 +64,19 @@ def apply(file: Path, folder: Path) -> None:
     """Moves one node's folder to the successor network that ``file`` defines."""
     from chainsim.chain.later_genesis import hint_for_files
 
-    found = definition.read(file, Definition)
-    if found.genesis.hash.hex() != found.chain and (hint := hint_for_files(file, kind=Definition)):
+    successor = definition.read(file, Definition)
+    if successor.genesis.hash.hex() != successor.chain and (
+        hint := hint_for_files(file, kind=Definition)
+    ):
         raise Refused(f"the successor's genesis doesn't have the hash that is stated for it{hint}")
-    answers = move.apply(found, folder)
-    _describe(found)
+    answers = move.apply(successor, folder)
+    _describe(successor)
     output.write("".join(f"{line}\n" for line in answers))
-    output.note(f"{folder} now belongs to chain {found.chain[:16]}.")
+    output.note(f"{folder} now belongs to chain {successor.chain[:16]}.")
 
 
 def warn_of_old_rules(version: int, remedy: str) -> None:
-    """Warns of each way in which a party can abuse the rules under which a new network starts."""
+    """Warns of each abuse that an old ``version`` of the ledger's rules allows on a new network."""
     rules = RuleSet(version)
     risks = []
     if not rules.joint_admission:
@@ -85,28 +93,30 @@ def warn_of_old_rules(version: int, remedy: str) -> None:
         )
 
 
-def _describe(found: Definition) -> None:
-    last = found.genesis.predecessor
-    assert last
+def _describe(successor: Definition) -> None:
+    """Prints where the successor continues, and the blocks that may or may not have committed."""
+    old = successor.genesis.predecessor
+    assert old
+    certified = old.height - successor.checkpoint
     lines = [
-        f"Successor {found.chain}",
-        f"Validators: {', '.join(found.genesis.committee.ids)}",
+        f"Successor {successor.chain}",
+        f"Validators: {', '.join(successor.genesis.committee.ids)}",
         (
-            f"It continues chain {last.chain.hex()[:16]} after block {last.height} "
-            f"(checkpoint {found.checkpoint}; certified blocks: {last.height - found.checkpoint})."
+            f"It continues chain {old.chain.hex()[:16]} after block {old.height} "
+            f"(checkpoint {successor.checkpoint}; certified blocks: {certified})."
         ),
-        *found.notes,
+        *successor.notes,
     ]
-    for block in found.in_doubt:
+    for block in successor.in_doubt:
         how = "prepared" if block.prepared else "proposed"
         lines.append(f"In doubt, and left out: block {block.height} ({how})")
         if block.transactions is None:
             lines.append("  no survivor has its transactions")
-        for it in block.transactions or ():
-            lines.append(f"  request {it.number} of {it.sender}: {it.content}")
-    if not found.in_doubt:
+        for request in block.transactions or ():
+            lines.append(f"  request {request.number} of {request.sender}: {request.content}")
+    if not successor.in_doubt:
         lines.append("No block is in doubt.")
     lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
     output.write("".join(f"{line}\n" for line in lines))
-    version = first_state(found.genesis).values.get(RULES_VERSION) or RULES_V1
+    version = first_state(successor.genesis).values.get(RULES_VERSION) or RULES_V1
     warn_of_old_rules(version, f"Send RULES_UPGRADE with version = {LATEST_RULES}")

@@ -1,4 +1,9 @@
-"""The options of ``chainsim submit`` for request files, which co-signers sign in their folders."""
+"""The options of ``chainsim submit`` for transactions that several parties must sign.
+
+The sender writes the transaction to a *request file* (``--request``). Each co-signer adds a
+signature with the key in its own folder (``--sign``), and the sender then submits the file
+(``--send``).
+"""
 
 from __future__ import annotations
 
@@ -44,6 +49,7 @@ def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
         f"Nothing was sent. Each co-signer runs: {submit} FOLDER --sign {file}\n"
         f"Then send it: {submit} {folder.quoted} --send {file}"
     )
+    # Both the transaction and the request file's format may need newer rules than the genesis has.
     version, transaction = folder.spec.genesis.rules_version, written.transaction
     needed = max(transaction.rules_needed(), RuleSet.envelope_fields.since)
     if needed > version and transaction.type != "RULES_UPGRADE":
@@ -56,16 +62,20 @@ def show_and_sign(folder: Folder, path: Path, *, ask: bool) -> int:
     """Shows a request file, and signs what was shown."""
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
 
-    found = RequestFile.read(folder, [path])
-    output.write(found.text())
-    found.approval()  # refuses before the question
+    request_file = RequestFile.read(folder, [path])
+    output.write(request_file.text())
+    request_file.approval()  # raises if this party can't sign, so that the user isn't asked in vain
     try:
         agrees = not ask or click.confirm(f"Sign as {folder.id}?", err=True)
     except click.Abort:
         agrees = False
     if not agrees:
         raise Refused("nothing was signed: answer y, or pass --yes")
-    found.sign()
-    state = f"missing: {'; '.join(found.missing)}" if found.missing else "no signature is missing"
+    request_file.sign()
+    state = (
+        f"missing: {'; '.join(request_file.missing)}"
+        if request_file.missing
+        else "no signature is missing"
+    )
     output.write(f"{folder.id} has signed {path}; {state}.\n")
     return ExitCode.OK

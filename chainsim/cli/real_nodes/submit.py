@@ -1,4 +1,11 @@
-"""``chainsim submit``: sends transactions to a deployed network, or reads from it."""
+"""``chainsim submit``: sends transactions to a deployed network, or reads from it.
+
+The sender is a *party*, such as a bank, whose folder has its keys. Before anything is sent, the
+folder records each transaction as an ``Intent``, identified by a *ticket*. A later call can
+therefore resume a *call* (one submission) that was cut short. A *reference* is the user's
+idempotency key. A ``Result`` has no ``number`` if nothing was sent, and no ``code`` until the
+ledger has answered.
+"""
 
 from __future__ import annotations
 
@@ -141,11 +148,12 @@ def command(
     from chainsim.processes.deployed.orders import Order, order_of, read_orders
     from chainsim.processes.deployed.submit import OperatorClient, client_of, submit
 
+    # Refuse options that contradict each other.
     if transaction is None and (body or reference is not None or (cosigners and not file)):
         raise Refused("the transaction type is missing; give one, like TRANSFER")
     if abandon and transaction is not None:
         raise Refused("--abandon sends nothing: leave out the transaction")
-    if abandon + sum(it is not None for it in (transaction, file, balance, receipt)) > 1:
+    if abandon + sum(option is not None for option in (transaction, file, balance, receipt)) > 1:
         raise Refused("give only one of TYPE, --file, --balance, --receipt and --abandon")
     if (date or out) and not shows_due:
         raise Refused("--date and --out require --due")
@@ -157,6 +165,7 @@ def command(
         extra = file, balance, receipt, reference, cosigners, abandon, transaction and not request
         if modes > 1 or any(extra) or (as_json and not send):
             raise Refused("give TYPE --body FIELDS --request FILE, --sign FILE or --send FILE")
+    # The options that only read from the network.
     try:
         if shows_due:
             return due.show(folder, date, out, timeout_us, as_json)
@@ -169,7 +178,7 @@ def command(
         if as_json:
             output.write_json({"height": None, "exit_code": int(ExitCode.LIVENESS)})
         return ExitCode.LIVENESS
-    shown: set[int] = set()
+    shown: set[int] = set()  # the tickets whose results were printed as they arrived
 
     def show(client: OperatorClient, intent: Intent) -> None:
         if not as_json and (file is not None or len(client.call) > 1):
@@ -177,7 +186,7 @@ def command(
             shown.add(intent.ticket)
 
     with refusing("Nothing was sent: free some space, and run the command again"):
-        sender, others = Folder(folder), [Folder(other) for other in cosigners]
+        sender, cosigner_folders = Folder(folder), [Folder(other) for other in cosigners]
         orders = None if file is None else read_orders(sender, file)
         if orders == []:
             if as_json:
@@ -207,7 +216,7 @@ def command(
             client = submit(
                 sender,
                 orders,
-                others,
+                cosigner_folders,
                 timeout_us,
                 on_result=show,
                 without=without,
@@ -223,6 +232,7 @@ def command(
 
 
 def _warn_of_seat(warning: str) -> None:
+    """Warns of a transaction that concerns the validator set, while it can still be stopped."""
     output.note(f"Warning: {warning}.\nSending in a few seconds; press Ctrl-C to send nothing.")
 
 
@@ -259,8 +269,8 @@ def _report(
     else:
         code = ExitCode.INTERRUPTED if client.interrupted else ExitCode.LIVENESS
     if as_json:
-        each = [_as_dict(result) for result in results]
-        fields = {"results": each} if is_list else each[0]
+        result_dicts = [_as_dict(result) for result in results]
+        fields = {"results": result_dicts} if is_list else result_dicts[0]
         output.write_json({"party": sender.id, **fields, "exit_code": int(code)})
     elif not client.call and codes == [None]:
         output.write(f"{sender.quoted} has no record of a request.\n")
@@ -271,13 +281,20 @@ def _report(
         output.write(text.rstrip() + _first_text(sender, results[0], "\n") + "\n")
         paid = results[0].first or results[0]
         output.write(_payment_text(paid, client.payments.get(paid.number)))
+    # If a result is missing, say what kept the client from the validators, unless the text above
+    # has said so. A retired client belongs to a chain that a successor has replaced.
     waited = any(
-        it.is_open or (client.is_new and it.number is None and not it.code) for it in results
+        result.is_open or (client.is_new and result.number is None and not result.code)
+        for result in results
     )
-    is_told = not (is_list or as_json) and client.is_new and results[0].number is None
-    if ((waited and not abandoned) or client.is_retired) and client.obstacle and not is_told:
+    is_obstacle_shown = not (is_list or as_json) and client.is_new and results[0].number is None
+    if (
+        ((waited and not abandoned) or client.is_retired)
+        and client.obstacle
+        and not is_obstacle_shown
+    ):
         output.note(f"Not connected: {client.obstacle}")
-    for note in dict.fromkeys(filter(None, (_remedy(client, it) for it in client.call))):
+    for note in dict.fromkeys(filter(None, (_remedy(client, intent) for intent in client.call))):
         output.note(note)
     return code
 
@@ -289,7 +306,7 @@ def _remedy(client: OperatorClient, intent: Intent) -> str:
         return ""
     if (sent.type, result.code) == ("RULES_UPGRADE", "E_SCHEMA"):
         return "RULES_UPGRADE gets E_SCHEMA unless a quorum of validators signs it."
-    if result.repeated or not client.is_new:  # its cause may be gone
+    if result.repeated or not client.is_new:  # an old refusal, whose cause may be gone
         again = "a new reference" if result.reference else "a new call or request file"
         return (
             f"The refusal of {sent.type} is the result of an earlier call; {again} sends it again."
@@ -309,6 +326,7 @@ def _payment_text(result: Result, payment: PaymentState | None) -> str:
 
 
 def _list_line(folder: Folder, result: Result) -> str:
+    """The line for one of several results."""
     if result.code:
         text = _final_text(folder, result)
     elif result.is_left_out:
@@ -331,17 +349,21 @@ def _as_dict(result: Result) -> dict[str, Any]:
 
 
 def _list_text(client: OperatorClient, results: list[Result], shown: set[int]) -> str:
+    """The lines of the results that are not yet ``shown``, and the totals of all."""
     rest = (
-        it for intent, it in zip(client.call, results, strict=True) if intent.ticket not in shown
+        result
+        for intent, result in zip(client.call, results, strict=True)
+        if intent.ticket not in shown
     )
-    lines = [_list_line(client.folder, it) for it in rest]
-    ok, final = sum(it.ok for it in results), sum(it.code is not None for it in results)
-    earlier = sum(it.repeated and it.code is not None for it in results)
+    lines = [_list_line(client.folder, result) for result in rest]
+    ok = sum(result.ok for result in results)
+    final = sum(result.code is not None for result in results)
+    earlier = sum(result.repeated and result.code is not None for result in results)
     lines.append(
         f"{len(results):,} transactions: {ok:,} OK, {final - ok:,} refused, "
         f"{len(results) - final:,} without a result; {earlier:,} were sent by an earlier call."
     )
-    if any((it.first or it).is_queued for it in results):
+    if any((result.first or result).is_queued for result in results):
         lines.append("For PAYMENT_QUEUE, OK means queued: --receipt REFERENCE says if it was paid.")
     if final < len(results):
         lines.append("Submit the same file again to resume; nothing takes effect twice.")
@@ -349,6 +371,7 @@ def _list_text(client: OperatorClient, results: list[Result], shown: set[int]) -
 
 
 def _result_text(client: OperatorClient, result: Result) -> str:
+    """Says what became of a single transaction and, without a result, what the user can do."""
     folder = client.folder
     request = f"request {result.number} of {folder.id}"
     if result.code is not None:
@@ -374,6 +397,7 @@ def _result_text(client: OperatorClient, result: Result) -> str:
 
 
 def _final_text(folder: Folder, result: Result) -> str:
+    """Describes a result that has a code."""
     if result.number is None:
         return f"{result.code}: nothing was sent: {result.detail}"
     if result.height is None and result.first:
@@ -399,8 +423,8 @@ def _name(folder: Folder, result: Result) -> str:
 
 
 def _subject(body: dict[str, Any]) -> str:
-    """The asset of those amounts in a transaction and its receipt that state none; else empty."""
-    if "denomination" in body:
+    """The asset that a bare amount in this transaction or its receipt refers to; may be empty."""
+    if "denomination" in body:  # the transaction defines a new series
         return commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency", PKR)
     money = body.get("amount")
     asset = money.get("asset") if isinstance(money, dict) else ""
@@ -417,7 +441,7 @@ def _fields_text(fields: dict[str, Any], folder: Folder, subject: str) -> str:
             value = {"asset": subject, "amount": value}
         return f"{key} = {_value_text(value, folder, subject)}"
 
-    return ", ".join(field(*it) for it in fields.items())
+    return ", ".join(field(key, value) for key, value in fields.items())
 
 
 def _value_text(value: Any, folder: Folder, subject: str) -> str:
@@ -426,7 +450,7 @@ def _value_text(value: Any, folder: Folder, subject: str) -> str:
             return genesis_units(folder.spec.genesis).text(value["amount"], value["asset"])
         return f"{{{_fields_text(value, folder, subject)}}}"
     if isinstance(value, list):
-        return f"[{', '.join(_value_text(it, folder, subject) for it in value)}]"
+        return f"[{', '.join(_value_text(item, folder, subject) for item in value)}]"
     return str(value) if str(value).isprintable() and value != "" else repr(value)
 
 
@@ -436,15 +460,17 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
 
     with refusing():
         party = Folder(folder)
-        found = reading.once(party, lambda client: reading.balance(client, account, timeout_us))
+        balance = reading.once(party, lambda client: reading.balance(client, account, timeout_us))
     if as_json:
-        output.write_json({**msgspec.to_builtins(found), "exit_code": 0})
+        output.write_json({**msgspec.to_builtins(balance), "exit_code": 0})
         return ExitCode.OK
-    output.write(f"{found.account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
+    output.write(
+        f"{balance.account} at height {balance.height}:{'' if balance.holdings else ' empty'}\n"
+    )
     units = genesis_units(party.spec.genesis)
-    for it in found.holdings:
-        parts = {name: getattr(it, name) for name in PARTITIONS}
-        shown = (f"{units.text(n, it.asset)} {name}" for name, n in parts.items() if n)
+    for holding in balance.holdings:
+        parts = {name: getattr(holding, name) for name in PARTITIONS}
+        shown = (f"{units.text(n, holding.asset)} {name}" for name, n in parts.items() if n)
         output.write(f"  {', '.join(shown)}\n")
     return ExitCode.OK
 
@@ -455,25 +481,25 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
 
     with refusing():
         party = Folder(folder)
-        found = reading.once(
+        lookup = reading.once(
             party, lambda client: reading.receipt(client, key, timeout_us, or_number=True)
         )
-    if found.unanswered:
-        output.note(found.unanswered)
-    result = found.receipt
+    if lookup.unanswered:
+        output.note(lookup.unanswered)
+    result = lookup.receipt
     code = ExitCode.OK if result and result.ok else ExitCode.EXPECTATION
     code = ExitCode.LIVENESS if result is None else code
     if as_json:
         fields = result and _as_dict(result)
-        answer = {"height": found.height, "receipt": fields, "unanswered": found.unanswered}
-        output.write_json({**answer, "exit_code": int(code), "found_by": found.found_by})
+        answer = {"height": lookup.height, "receipt": fields, "unanswered": lookup.unanswered}
+        output.write_json({**answer, "exit_code": int(code), "found_by": lookup.found_by})
     elif result is None:
-        output.write(f"At height {found.height}, no receipt of {party.id} was found for {key}.\n")
+        output.write(f"At height {lookup.height}, no receipt of {party.id} was found for {key}.\n")
     else:
-        source = "In this folder's record" if found.unanswered else f"At height {found.height}"
+        source = "In this folder's record" if lookup.unanswered else f"At height {lookup.height}"
         text = f"{source}: {_final_text(party, result)}\n{_name(party, result).strip()}"
-        output.write(text.rstrip() + "\n" + _payment_text(result, found.payment))
-        if key.isdecimal():  # Only digits can mean both.
-            kind = "a reference" if found.found_by == "reference" else "a request number"
+        output.write(text.rstrip() + "\n" + _payment_text(result, lookup.payment))
+        if key.isdecimal():  # Digits could be a reference or a request number.
+            kind = "a reference" if lookup.found_by == "reference" else "a request number"
             output.write(f"{key} was found as {kind}.\n")
     return code

@@ -1,4 +1,7 @@
-"""``chainsim bench``: measures the speed of the simulator on this machine."""
+"""``chainsim bench``: measures the speed of the simulator on this machine.
+
+Each benchmark is called a *row*, after its line in the table of results.
+"""
 
 from __future__ import annotations
 
@@ -75,22 +78,22 @@ def command(
     wanted = rows or default_rows(long=everything)
     if not as_json:
         output.write(table.HEADER + ("  change\n" if before else "\n"))
-    found = []
+    measured = []
     for name in wanted:
         try:
             row = runner.measured(name)
         except BenchmarkFailed as problem:
             output.note(str(problem))
             return ExitCode.EXPECTATION
-        found.append(row)
+        measured.append(row)
         if not as_json:
             output.write(table.line(row, before.get(name)) + "\n")
         if save is not None:  # Save after each row, so that an interrupt loses only one.
-            write_or_refuse(save, runner.encoded(tuple(found)))
+            write_or_refuse(save, runner.encoded(tuple(measured)))
     if as_json:
-        output.write_file(runner.encoded(tuple(found)).decode())
+        output.write_file(runner.encoded(tuple(measured)).decode())
         return ExitCode.OK
     if before:
-        for text in (*table.differences(tuple(found), before), table.NOISE):
+        for text in (*table.differences(tuple(measured), before), table.NOISE):
             output.write(text + "\n")
     return ExitCode.OK

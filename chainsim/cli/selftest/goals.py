@@ -1,4 +1,8 @@
-"""``chainsim goals``: a hidden command that rates acceptance measurements against targets."""
+"""``chainsim goals``: a hidden command with which contributors check the project's own targets.
+
+It compares the results of long acceptance runs with those targets. The work is done in ``tools/``,
+which only a clone of the repository has.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""``chainsim mutants``: mutation testing of the explorer and the checks."""
+"""``chainsim mutants``: tests whether ``chainsim explore`` and the checks find known bugs.
+
+A *mutant* is a deliberate bug. A *sweep* runs many seeds with random faults, which its *strategy*
+draws. The work is done in ``tools/``, which only a clone of the repository has.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""``chainsim compare``: shows the differences between recorded runs, as a table or HTML."""
+"""``chainsim compare``: shows the differences between recorded runs, as a table or HTML.
+
+Each row of a comparison has one setting or figure, with its value in every run. A *parting* is the
+first *milestone* (a protocol step, such as a commit) at which two runs' traces differ.
+"""
 
 from __future__ import annotations
 
@@ -89,6 +93,7 @@ def command(
 
 
 def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
+    """Writes the HTML page. If the charts can't be drawn, the page says why."""
     from chainsim.report.drawing.figure_files import svg
     from chainsim.report.exports.slides import charts, read_run
     from chainsim.report.pages.page import comparison
@@ -106,6 +111,7 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
+    """The JSON output. A renamed row keeps the name under which it was released."""
     fields = ("section", "name", "values", "change", "equal")
     rows = [
         {field: getattr(row, field) for field in fields} | {"name": row.released_name or row.name}
@@ -136,21 +142,26 @@ def _sections(
     from rich.text import Text
 
     def cells(row: ComparedRow, room: int = DIGITS) -> list[str]:
-        values = [it[: min(room, DIGITS)] if row.topic in HASHES else it for it in row.shown]
+        values = [
+            value[: min(room, DIGITS)] if row.topic in HASHES else value for value in row.shown
+        ]
         return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
 
     def table(lines: Sequence[Sequence[str]], style: str = "") -> Table:
-        found = Table.grid(*(Column(width=it, overflow="fold") for it in widths), padding=(0, 2))
+        grid = Table.grid(*(Column(width=size, overflow="fold") for size in widths), padding=(0, 2))
         for line in lines:
-            found.add_row(*map(Text, line[: len(widths)]), style=style)
-        return found
+            grid.add_row(*map(Text, line[: len(widths)]), style=style)
+        return grid
 
+    # The columns are the name, a value for each run, and the change. The values share the width
+    # that the others leave, with two spaces between columns.
     names, *values, changes = column_widths(map(cells, rows))
     names = min(names, width * NAME_WIDTH // 80)
     room = max(1, (width - names - (changes and changes + 2)) // len(runs) - 2)
     widths = [names, *(min(room, max(*values, len(run))) for run in runs)]
     widths += [max(changes, len("change"))] if changes else []
-    headers = (it if len(it) <= room else "-\n".join(it.rsplit("-", 1)) for it in runs)
+    # A run's name that is too long is broken at its last hyphen.
+    headers = (run if len(run) <= room else "-\n".join(run.rsplit("-", 1)) for run in runs)
     yield table([("", *headers, "change")], "dim")
     for heading, group in groupby(rows, key=lambda row: _place(row)[0]):
         yield Text(heading, style="bold")
@@ -173,8 +184,12 @@ def _show(compared: Comparison, *, everything: bool) -> None:
         rows = tuple(row for row in rows if row.topic not in WHOLE_RUN_RATES)
     money = [row for row in compared.rows if row.section == MONEY] if rows else []
     items = sum(row.itemises_money for row in rows)
-    is_folded = not everything and items > (0 if any(not it.equal for it in money) else MAX_ITEMS)
-    others = [it for it in rows if it.section != MONEY and not (is_folded and it.itemises_money)]
+    # Rows on single obligations are hidden if the totals of money differ, or if there are many.
+    totals_differ = any(not row.equal for row in money)
+    is_folded = not everything and items > (0 if totals_differ else MAX_ITEMS)
+    others = [
+        row for row in rows if row.section != MONEY and not (is_folded and row.itemises_money)
+    ]
     for group in filter(None, (money, others)):  # amounts need wider columns than the rest
         for part in _sections(group, compared.runs, console.width):
             console.print(part)

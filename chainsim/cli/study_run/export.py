@@ -1,4 +1,8 @@
-"""``chainsim export``: a run's ledger for other tools."""
+"""``chainsim export``: writes the ledger of a run or a validator in formats for other tools.
+
+Beancount is a plain-text format for double-entry books. goAML is the XML format in which banks
+report large transactions to a financial intelligence unit.
+"""
 
 from __future__ import annotations
 
@@ -106,7 +110,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
             return ExitCode.EXPECTATION
     path = target or folder / "export" / run_folder.GENESIS
     with output.writing(path):
-        # In a run's folder, this name marks the keys as a deployment's. A node boots from it.
+        # A genesis.json marks a run's folder as that of a deployed network, and a node boots from
+        # its own. So none may be written into such a folder.
         has_chain = is_validator(path.parent) or (path.parent / run_folder.CHAIN).exists()
         if has_chain and path.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
@@ -121,6 +126,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
 
 
 class _Source(NamedTuple):
+    """A chain to export, from a run or a validator."""
+
     folder: Path
     database: Path | None
     """None for a run of the protocol alone, for which release 0.9.0 stored no database."""
@@ -141,7 +148,8 @@ def _of_run(run: str) -> Iterator[_Source]:
     with without_users_code():
         scenario = load_recorded(folder)
     _warn_of_fork(folder)
-    if (stored := folder / run_folder.GENESIS).is_file():  # a successor's isn't its scenario's
+    # A deployed network's genesis is stored; after a recovery, its scenario doesn't describe it.
+    if (stored := folder / run_folder.GENESIS).is_file():
         yield _Source(folder, folder / run_folder.CHAIN, lambda: read_genesis(stored))
         return
 
@@ -156,7 +164,7 @@ def _of_run(run: str) -> Iterator[_Source]:
 
 
 def _warn_of_fork(folder: Path) -> None:
-    """A run's database has one branch, even if the validators hold several."""
+    """Warns if the run forked, because its database has only one of the branches."""
     from chainsim.api.chains import stored_summary
     from chainsim.results.wording.branches import headline, scope_with_holders
 
@@ -171,6 +179,7 @@ def _warn_of_fork(folder: Path) -> None:
 
 @contextmanager
 def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
+    """Verifies a validator's blocks, and copies them into a temporary database."""
     from chainsim.processes.deployed.export import write_database
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.stored_chain import StoredChain
@@ -221,13 +230,13 @@ def _write_goaml(chain: Chain, genesis: Genesis, place: Path, file: Path | None)
     from chainsim.chain.export.goaml_settings import Settings, read_settings
 
     settings = Settings() if file is None else read_settings(file)
-    found = goaml.reports(chain, genesis, settings)
+    reports = goaml.reports(chain, genesis, settings)
     currency = settings.currency or genesis.currency
     for other in sorted(goaml.cash_currencies(chain)):
         if other == currency:
             output.note(f"cash is reported from {settings.threshold_in(currency):,f} {currency}")
         else:
             output.note(f'cash in {other} is left out; to report it, set currency = "{other}"')
-    if found and file is None:
+    if reports and file is None:
         output.note("the codes are placeholders; give those of your authority with --settings")
-    return goaml.write_reports(found, place, goaml_xml.as_xml)
+    return goaml.write_reports(reports, place, goaml_xml.as_xml)

@@ -1,4 +1,8 @@
-"""``chainsim replay``: re-executes a recorded run and compares it with the recording."""
+"""``chainsim replay``: re-executes a recorded run and compares it with the recording.
+
+A simulation is deterministic, so a replay must give the same trace. It can be watched in the
+dashboard (``--live``), or listed event by event (``--timeline``).
+"""
 
 from __future__ import annotations
 
@@ -81,7 +85,8 @@ def command(
         output.note(f"{folder}: {message}")
         return exit_code
 
-    # The derived tables include the run without faults, but only this version's are compared.
+    # The baseline is the same run without faults. The summary and some stored tables depend on it,
+    # but --verify compares those tables only if this version of chainsim wrote them.
     needs_baseline = not verify or (recorded is not None and not recorded.by_another)
     with watching(scenario) as progress:
         replayed = replay(
@@ -113,8 +118,10 @@ def command(
 
 
 def _verdict_code(summary: RunSummary) -> int:
-    """The exit code of a complete replay. If the recorded run was interrupted, the replay itself
-    was not, and only what the recorded part has violated fails it."""
+    """The exit code of a complete replay: usually that of the recorded run.
+
+    If that run was interrupted, the code reflects only the violations in its recorded part.
+    """
     outcome = summary.outcome
     if summary.exit_code != ExitCode.INTERRUPTED or outcome is None:
         return summary.exit_code

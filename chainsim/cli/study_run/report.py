@@ -1,4 +1,8 @@
-"""``chainsim report``: renders a recorded run as an HTML page, a Perfetto trace or charts."""
+"""``chainsim report``: renders a recorded run as an HTML page, a Perfetto trace or charts.
+
+A run of *the protocol alone* has no ledger or clients. Its page shows only its *account*, the
+recorded story of its steps.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +64,7 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
     folder = run_folder.find(run)
     target = target or folder / FORMATS[format_]
     if format_ == "html" and _is_protocol_alone(folder):
-        _account(folder, target)
+        _write_account_page(folder, target)
         return
     if format_ in SLIDES:
         needs_extra("A chart", "Matplotlib")
@@ -68,14 +72,14 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
         needs_extra("A report")
     options.refuse_unwritable(target)
     if format_ in SLIDES:
-        _slides(folder, target)
+        _write_charts(folder, target)
         return
     with reading_recorded(folder) as (scenario, lost_code):
         observed = _observed(scenario, folder, lost_code, slices=format_ == "perfetto")
         text = _render(observed, format_)
     write_or_refuse(target, text)
     recording = observed.recording
-    if recording is None:
+    if recording is None:  # the replay succeeded; say how many of its messages the page shows
         output.note(str(observed.messages.thinning))
     else:
         output.note(f"Drawn from the recording: {recording.why}.\nMissing: {recording.missing}.")
@@ -102,7 +106,7 @@ def _is_protocol_alone(folder: Path) -> bool:
     return recorded is not None and recorded.schedule is not None
 
 
-def _account(folder: Path, target: Path) -> None:
+def _write_account_page(folder: Path, target: Path) -> None:
     """Write the page of a run of the protocol alone, from its recorded account."""
     from chainsim.report.pages.account_page import account_page
     from chainsim.report.replay.observed import read_summary
@@ -113,19 +117,21 @@ def _account(folder: Path, target: Path) -> None:
     output.write(f"{target}\n")
 
 
-def _slides(folder: Path, target: Path) -> None:
+def _write_charts(folder: Path, target: Path) -> None:
     from chainsim.chain.schema import NO_LEDGER
     from chainsim.report.exports.slides import read_run, write
 
     with output.writing(target), output.drawing():
         run = read_run(folder, folder.name)
-        found = write([run], target)
+        written = write([run], target)
     if run.summary.schedule:
         output.note(f"The charts are empty, because {NO_LEDGER}.")
-    output.write("".join(f"{path}\n" for path in found))
+    output.write("".join(f"{path}\n" for path in written))
 
 
 def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
+    """Replays a run to collect the data for its report. ``lost_code`` says which of the user's code
+    is missing or has changed, and ``slices`` asks for the spans of a Perfetto trace."""
     from chainsim.cli.common.progress import watching
     from chainsim.report.replay.observed import Diverged, Stopped, observe
 

@@ -71,7 +71,11 @@ def command(
 
 
 def _folder(argument: str, *, wants_chain: bool) -> Path | None:
-    """The run or validator that an argument names; None if it stands for a scenario."""
+    """The run or validator that an argument names; None if it stands for a scenario.
+
+    A name can be both a scenario and the prefix of a run. It then means the run only if
+    ``wants_chain``, which says that some option needs a chain.
+    """
     path = Path(argument)
     if path.name == run_folder.CHAIN:
         return run_folder.find(run_folder.as_argument(path.parent))
@@ -100,12 +104,13 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
             ) from None
         if wants_chain or has_runs or run_folder.means_last(argument) or is_folder:
             raise
-    return None  # the loader names the nearest scenario
+    return None  # loading it as a scenario will fail, and suggest a similar name
 
 
 def _browse(
     folder: Path, argument: str, what: str, proof: Path | None, *, as_json: bool, is_whole: bool
 ) -> None:
+    """Looks ``what`` up in a folder's chain, and prints it or writes a proof of it."""
     from chainsim.api.browsing import chain_of_run, chain_of_validator
     from chainsim.chain.browse.values import ROWS, Blocks
     from chainsim.report.terminal.browsing import ScreenView

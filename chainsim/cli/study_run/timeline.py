@@ -1,4 +1,9 @@
-"""``chainsim replay --timeline``: finds the timeline of a run, filters it and prints it."""
+"""``chainsim replay --timeline``: finds the timeline of a run, filters it and prints it.
+
+A *timeline* lists a run's events (*steps*) in order, with one *lane* for each validator. By default
+it is shortened to the steps that lead to the first violation. ``ends`` are the conflicting steps in
+which such a violation ends. A run of the protocol alone has an *account*: a recorded story.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ from scenarios.plan.node_names import NodeNames
 from scenarios.values.units import UnitError
 
 LINES: Final = 56
-"""The lines that the default timeline aims at below its heading, which takes about four."""
+"""The target length of the default timeline in lines, without its heading of about four."""
 
 
 def show_timeline(
@@ -46,13 +51,17 @@ def show_timeline(
     if scenario.schedule is not None and not (nodes or index or any(period) or everything):
         return _show_account(folder)
     try:
-        since_us, until_us = (None if it is None else parse_time(it, scenario) for it in period)
+        since_us, until_us = (
+            None if text is None else parse_time(text, scenario) for text in period
+        )
     except UnitError as error:
         raise Refused(f"--since, --until: {error}") from None
     timeline, summary, code = _obtain(folder, until_us)
     steps = timeline.steps
     # A timeline that is cut may have no step of some validators.
-    lanes = sorted({step.lane for step in steps} - {""} | {it.id for it in scenario.validators})
+    lanes = sorted(
+        {step.lane for step in steps} - {""} | {validator.id for validator in scenario.validators}
+    )
     nodes = tuple(map(NodeNames.of(scenario).selector, nodes))
     if unknown := set(nodes).difference(lanes):
         raise Refused(f'--node: unknown validator "{min(unknown)}"; choose from {", ".join(lanes)}')
@@ -60,7 +69,10 @@ def show_timeline(
     ends = selection.conflict(timeline, summary)
     first = summary.first_violation if summary else None
     if summary is not None:
-        labels = {it.index: it.label for it in summary.faults if it.groups or it.behaviour}
+        # Steps without a lane are faults. Partitions and Byzantine faults get their fuller labels.
+        labels = {
+            fault.index: fault.label for fault in summary.faults if fault.groups or fault.behaviour
+        }
         for fault in (step.event for step in steps if not step.lane):
             fault.text = labels.get(fault.index, fault.text)
     width = output.console().width
@@ -132,7 +144,9 @@ def _brief(
         honest = selection.honest_steps(steps, summary) or steps
         footer = ["", *view.waiting(selection.until_stall(honest, first), width)]
     room = LINES - min(len(footer), LINES // 3)
-    shown, what = selection.brief(steps, ends, summary, lambda it: len([*lines(it)]) <= room)
+    shown, what = selection.brief(
+        steps, ends, summary, lambda chosen: len([*lines(chosen)]) <= room
+    )
     return shown, what, [*lines(shown), *footer]
 
 
@@ -149,6 +163,7 @@ def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | 
                 return saved, summary, ExitCode.OK
     except UNREADABLE as error:
         raise Refused(f"{path} is unreadable ({error}); run its scenario.toml again") from None
+    # Replay the run, and collect steps up to --until or the first violation.
     first = summary and summary.first_violation
     enough_us = until_us or (first.at_us if first else NEVER_US)
     collector = Collector()

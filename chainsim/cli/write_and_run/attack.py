@@ -1,4 +1,8 @@
-"""``chainsim attack``: shows what a group of validators could do to a market."""
+"""``chainsim attack``: shows what a group of validators could do to a market.
+
+For each *goal*, such as halting the ledger, the group's attack is tried in a run, the
+*demonstration*. The *sheet* is the HTML page of results. ``chainsim.api.attack`` does the work.
+"""
 
 from __future__ import annotations
 
@@ -78,6 +82,7 @@ def command(
 
 
 def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
+    """Prints the groups that the user could name, such as ``role:exchange``, with their members."""
     from chainsim.studies.attack.members import groups_of
 
     validators = [seat.id for seat in scenario.validators]
@@ -99,6 +104,7 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
 
 
 def _show(wording: AttackWording, page: Path) -> None:
+    """Prints the answers, the remedy and, if the screen has room, the method."""
     from rich.console import Group
     from rich.table import Column, Table
     from rich.text import Text
@@ -128,6 +134,7 @@ def _show(wording: AttackWording, page: Path) -> None:
     settings = [Text(wording.leader_option(), "bold")] if wording.leader_option() else []
     closing = Text(f"{wording.limits()}\nThe sheet, with all assumptions, is {page}", style="dim")
     if runs := [row.demonstration for row in goals if row.demonstration]:
+        # Suggest the most telling attack: one that succeeded, with the largest amount.
         file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
         closing.append(f"\nTo see an attack: {output.invocation()} run {shell.quote(file)}")
 

@@ -32,16 +32,16 @@ def is_folder(argument: str) -> bool:
 
 def _expanded(arguments: Sequence[str]) -> list[str]:
     """The arguments without repeats, and each folder replaced by its scenario files."""
-    found = []
+    sources = []
     for argument in arguments:
         if not is_folder(argument):
-            found.append(argument)
+            sources.append(argument)
             continue
-        files = sorted(it for it in Path(argument).glob("[!.]*.toml") if not it.is_dir())
+        files = sorted(path for path in Path(argument).glob("[!.]*.toml") if not path.is_dir())
         if not files:
             raise Refused(f"{argument} has no .toml files; name subfolders separately")
-        found += map(as_argument, files)
-    return list(dict.fromkeys(found))
+        sources += map(as_argument, files)
+    return list(dict.fromkeys(sources))
 
 
 def command(
@@ -54,7 +54,9 @@ def command(
     from chainsim.studies.stress.runs import seeded  # a single run needs no worker processes
 
     loaded = _loaded(_expanded(request.sources), load)
-    planned = [(source, it) for source, first in loaded for it in seeded(first, request.seeds)]
+    planned = [
+        (source, scenario) for source, first in loaded for scenario in seeded(first, request.seeds)
+    ]
     summaries, errors, codes = [], [], []
     for source, scenario in planned:
         name = suite_name(source, scenario)
@@ -84,7 +86,7 @@ def command(
     if request.as_json:
         output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})
     else:
-        failed = sum(each not in (ExitCode.OK, ExitCode.INTERRUPTED) for each in codes)
+        failed = sum(run_code not in (ExitCode.OK, ExitCode.INTERRUPTED) for run_code in codes)
         left = len(planned) - failed - codes.count(ExitCode.OK)
         total = f"{failed} of {plural(len(planned), 'run')} failed"
         output.console().print(total + (f", {left} not finished" if left else ""), style="bold")
@@ -110,6 +112,7 @@ def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tup
 
 
 def _print(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bool) -> None:
+    """Prints a run's verdict on one line and, if it failed, why and how to look into it."""
     if options.is_verbose():
         show(summary, scenario, as_json=False)
         return

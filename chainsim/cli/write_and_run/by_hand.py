@@ -1,4 +1,8 @@
-"""The options of ``chainsim run`` that change a scenario without a file."""
+"""The options ``--validators`` and ``--fault``, which change a scenario without editing a file.
+
+Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``, under special paths (``VALIDATORS``
+and ``FAULT``) that the scenario loader understands.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +40,7 @@ def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
 
     if not terminal.usable() or any(parse_setting(text).field == "duration" for text in overrides):
         return overrides
+    # ``LIVE`` is the special path that extends the duration for the dashboard.
     return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
 
 
@@ -62,8 +67,11 @@ def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
 def with_options(
     overrides: Sequence[str], sizes: Sequence[str], faults: Sequence[str]
 ) -> tuple[str, ...]:
-    """The overrides with both options among them. The options add to an array that ``--set``
-    replaces, and any later ``--set`` can change what they added."""
+    """Inserts ``--validators`` and ``--fault`` among the overrides.
+
+    They come after the last ``--set`` that replaces the validators, the faults or the start date,
+    so they add to its result. Any later ``--set`` can change what they added.
+    """
     added = [f"{FAULT}={line}" for line in faults]
     if len(sizes) == 1:
         added.insert(0, f"{VALIDATORS}={sizes[0]}")

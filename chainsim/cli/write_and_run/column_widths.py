@@ -41,18 +41,19 @@ def table_of(columns: Sequence[Sequence[str]], left: Collection[int] = ()) -> Ta
 
 
 def shortened(settings: list[Column], width: int) -> list[Column]:
-    """Fits the setting columns into ``width`` by cutting out the middle of labels. Labels that then
-    look alike are numbered."""
+    """Fits columns of labels into ``width`` by cutting out the middle of long labels. If two labels
+    of a column then look alike, that column's labels are numbered."""
     widths = [max(map(len, column)) for column in settings]
     while sum(widths) + len(widths) - 1 > width and max(widths) > 1:
         widths[widths.index(max(widths))] -= 1
-    found = []
+    fitted = []
     for column, room in zip(settings, widths, strict=True):
         cut = {cell: _cut(cell, room) for cell in column}
         if len(set(cut.values())) < len(cut):
-            cut = {it: _cut(f"{n}: {it}" if n else it, room) for n, it in enumerate(cut)}
-        found.append(tuple(cut[cell] for cell in column))
-    return found
+            # Entry 0 is the heading, which gets no number.
+            cut = {cell: _cut(f"{n}: {cell}" if n else cell, room) for n, cell in enumerate(cut)}
+        fitted.append(tuple(cut[cell] for cell in column))
+    return fitted
 
 
 def _cut(text: str, width: int) -> str:

@@ -1,4 +1,7 @@
-"""``chainsim list``: the shipped scenarios."""
+"""``chainsim list``: prints the built-in scenarios, grouped by subject.
+
+A ``Heading`` is a scenario's name, title and tags, which can be read without loading it.
+"""
 
 from __future__ import annotations
 
@@ -50,9 +53,9 @@ _OTHER: Final = "Other"
 
 def _sort_key(scenario: Heading) -> tuple[int, str]:
     """Sorts introductory scenarios first, and those meant for ``explore`` last."""
-    rank = [tag in scenario.tags for tag in ("first", "flagship", "domain", "consensus")]
-    first = rank.index(True) if True in rank else len(rank)
-    return (len(rank) if "explore" in scenario.tags else first), scenario.name
+    has_tag = [tag in scenario.tags for tag in ("first", "flagship", "domain", "consensus")]
+    first = has_tag.index(True) if True in has_tag else len(has_tag)
+    return (len(has_tag) if "explore" in scenario.tags else first), scenario.name
 
 
 def _subject(scenario: Heading) -> str:

@@ -1,7 +1,7 @@
 """Short captions of the shipped scenarios whose titles don't fit into an 80-column list.
 
-A released title stays as it is: it is part of the digest by which a saved sweep resumes. Give a new
-scenario a short title instead of a caption.
+The titles themselves can't be shortened: a title is part of the hash that identifies a saved sweep
+of ``chainsim explore``, so ``--resume`` would fail. Give a new scenario a short title instead.
 """
 
 from __future__ import annotations

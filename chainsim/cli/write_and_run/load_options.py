@@ -1,4 +1,8 @@
-"""The options ``--rate`` and ``--duration`` of ``chainsim run``."""
+"""The options ``--rate`` and ``--duration`` of ``chainsim run``, which set a steady load.
+
+Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``. A list of rates (``200,1000``) also
+becomes a ``--vary``, and a range (``500..5000``) a search for the highest rate that meets a limit.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ from scenarios.values.units import show_duration
 
 RANGE: Final = ".."
 LONG_RUN: Final = 10_000
-"""The number of transactions from which a load is announced. They take about ten seconds."""
+"""A load of at least this many transactions is announced; it takes about ten seconds."""
 _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
 _MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9])")
@@ -53,6 +57,7 @@ def applied(
         )
     if request.resizes:  # a fault may name one of the added validators
         choices = [with_options(overrides, sizes[:1], ()) for overrides in choices]
+    # Load the scenario with each rate, to validate them all and to find the index of the workload.
     scenarios = [load(request.sources[0], overrides, request.seed) for overrides in choices]
     first = first_load(scenarios[0])
     assert first is not None, "the loader refuses the option without a load"

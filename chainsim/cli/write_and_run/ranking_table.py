@@ -1,4 +1,8 @@
-"""The text of a ranked ``run --vary``: the worst runs, their commands, and each target's worst."""
+"""Prints a ranked ``run --vary``: the worst runs, their commands, and each target's worst run.
+
+In a stress test, each run takes one *target*, such as a city or a bank, down at some time. A
+``Grid`` is one table, with columns of labels and of figures; each column begins with its heading.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ def ranking_view(
         for rank, row in enumerate(worst.rows, 1):
             yield Text(f"{rank:2} {command(row)}", no_wrap=True, overflow="ignore")
     remarks = list(notes(ranking))
+    # Sentences on the harm that occurs even without an outage.
     anyway = StressTables(ranking, ranking.assets[0]).anyway() if ranking.is_money else []
     if remarks or anyway:
         yield Text()
@@ -52,15 +57,19 @@ def ranking_view(
 
 
 def _section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[RenderableType]:
-    ranks = [("", *map(str, range(1, len(grid.rows) + 1)))] * is_numbered
+    """Yield a table, fitted into ``width``, with its title and notes."""
+    ranks = [("", *map(str, range(1, len(grid.rows) + 1)))] if is_numbered else []
     labels, omitted = grid.labels, list[Column]()
 
     def figures() -> list[Column]:
-        return [(two_lines(it[0]), *it[1:]) for it in grid.figures if it not in omitted]
+        return [
+            (two_lines(column[0]), *column[1:]) for column in grid.figures if column not in omitted
+        ]
 
     def room() -> int:
         return width - sum(width_of(column) + 1 for column in (*ranks, *figures()))
 
+    # To make room for the labels, first drop the year, then optional figures, and only then cut.
     if fitting(labels, room()) < len(labels):
         labels = list(map(_without_year, labels))
     for column in grid.optional:
@@ -70,13 +79,15 @@ def _section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[Renderabl
     yield Text(grid.title, "bold")
     yield table_of(columns, left=range(len(ranks), len(ranks) + len(labels)))
     if omitted:
-        yield Text(f"A wider terminal also shows: {', '.join(it[0] for it in omitted)}", "dim")
+        yield Text(
+            f"A wider terminal also shows: {', '.join(column[0] for column in omitted)}", "dim"
+        )
     yield from map(Text, (*grid.notes, ""))
 
 
 def _without_year(column: Column) -> Column:
     """A column of dates without the year that they share; any other column unchanged."""
     heading, *cells = column
-    if all(map(DATED.match, cells)) and len({it.partition("-")[0] for it in cells}) == 1:
-        return (heading, *(it.partition("-")[2] for it in cells))
+    if all(map(DATED.match, cells)) and len({cell.partition("-")[0] for cell in cells}) == 1:
+        return (heading, *(cell.partition("-")[2] for cell in cells))
     return column

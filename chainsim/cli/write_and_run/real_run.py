@@ -1,4 +1,8 @@
-"""``run --real``: runs a scenario as real processes on this machine."""
+"""``chainsim run --real``: runs a scenario as real processes on this machine.
+
+Such a run follows the wall clock, so this module also says how long it will take. With
+``expect.beside``, a scenario is followed by its *baseline*, the same run without faults.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +34,7 @@ from scenarios.schema import Scenario
 LONG_US: Final = 600_000_000
 """A run that may take longer than this gets advice on shortening it."""
 SHORT_DAYS: Final = "calendar.day=1m"
+"""The setting that compresses each day of the scenario into a minute."""
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
@@ -51,7 +56,7 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
         note += " Half of that is a second run without faults, for expect.beside."
     if length_us <= LONG_US:
         return note
-    # Only times that are written as dates shrink with the day, so the advice is tried first.
+    # Only times that are written as dates shrink with the day, so test that the advice works.
     scaled = f"duration={ceil(60 * scenario.duration / scenario.calendar.day)}s"
     for settings in ([SHORT_DAYS], [SHORT_DAYS, scaled]):
         with suppress(Refused):
@@ -85,7 +90,7 @@ def _length_us(scenario: Scenario) -> int:
 
 
 def business_note(simulation: Simulation) -> str:
-    """Says when the first transaction is due that is not part of the routine of each day."""
+    """Says when the first transaction is due, apart from the daily openings and exchange rates."""
     scenario = simulation.scenario
     times_us = (step.at_us for step in simulation.plan if step.type not in ("DAY_OPEN", "FX_FIX"))
     first_us = min(times_us, default=None)
@@ -112,9 +117,9 @@ def recorded(
                     dashboard.print_events(run.simulation)
                 with watching(scenario) as progress:
                     result = run.finish(progress)
-        if stood_us := run.world.processes.stood_us:
+        if stalled_us := run.world.processes.stood_us:
             output.note(
-                f"Processes were stalled for {seconds(stood_us)}: this machine slept or was too "
+                f"Processes were stalled for {seconds(stalled_us)}: this machine slept or was too "
                 "busy. Faults may have been late, which can make expectations fail."
             )
         return Played(scenario, run.simulation, result)

@@ -1,4 +1,9 @@
-"""``chainsim run``: runs a scenario, prints its summary and writes its run folder."""
+"""``chainsim run``: runs a scenario, prints its summary and writes its run folder.
+
+The command turns its options into a ``Request``, mostly as *overrides* (``PATH=VALUE`` texts), and
+picks a mode: ``vary`` compares settings, ``batch`` makes several runs, and a single run is made
+here. Most imports are inside the functions, so that the command starts quickly.
+"""
 
 from __future__ import annotations
 
@@ -200,12 +205,14 @@ def command(
         if {"help", "list"}.intersection(faults):
             by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
             return 0
+        # Several protocols or sizes are compared, as with --vary.
         if protocol and "," in protocol:
             vary = (f"consensus.protocol={protocol}", *vary)
         elif protocol:
             overrides = (f"consensus.protocol={protocol}", *overrides)
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
+        # An open-ended scenario, such as the sandbox, is lengthened while a user watches it.
         if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
             stated, overrides = overrides, by_hand.for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
@@ -245,6 +252,7 @@ def _is_bare() -> bool:
 
 
 def _check_varied(request: Request, *, several: bool) -> None:
+    """Raises ``Refused`` for options that don't go with ``--vary``."""
     if several:
         hint = ". To save --csv or --json in a file, redirect the output with > FILE"
         problem = f"--vary takes only one scenario, but got {' and '.join(request.sources)}"
@@ -259,6 +267,7 @@ def _check_varied(request: Request, *, several: bool) -> None:
 
 
 def _check_single(request: Request) -> None:
+    """Raises ``Refused`` for options that need ``--vary``, or that contradict each other."""
     if request.as_csv or request.chart is not None:
         raise Refused("--csv and --chart require --vary, or a list such as --rate 200,1000")
     if request.rank is not None or request.screen:
@@ -279,7 +288,7 @@ def _load(request: Request, source: str) -> Scenario:
     loaded = load(
         source, request.overrides, request.seed, to_run=not request.real, is_watched=is_watched
     )
-    _further_checks(request, loaded)
+    _further_checks(request, loaded)  # refuses --spec for a protocol without a specification
     if not request.real:
         return loaded
     from chainsim.cli.write_and_run import real_run
@@ -315,6 +324,7 @@ def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 
 
 def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    """Makes the run as real processes, in the dashboard, or with a progress bar."""
     from chainsim.cli.common.progress import estimating, watching
     from chainsim.cli.write_and_run import load_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
@@ -331,14 +341,15 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     if live and dashboard.possible(as_json=request.as_json):
         player = dashboard.player(pace, is_lengthened=request.is_lengthened)
         return run_recorded(loaded, out, level, player=player)
-    if loaded.schedule is not None:
+    if loaded.schedule is not None:  # a fixed list of events for the protocol alone
         return run_recorded(loaded, out, level)
     further = _further_checks(request, loaded)
     cores = None
+    # ``expect.beside`` asks for a second run without faults, which may use another core.
     if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
         from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 
-        cores = usable_cores()  # before the progress bar's thread
+        cores = usable_cores()  # must be called before the progress bar starts its thread
 
     def run(simulation: Simulation, _progress: object) -> RunResult:
         progress = estimating(watch, simulation)

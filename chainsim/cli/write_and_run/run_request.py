@@ -10,10 +10,16 @@ from chainsim.trace.recorder import Level
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
-    """The options that change the scenario become ``overrides`` or ``vary``."""
+    """The parsed options of ``chainsim run``; most fields are named after their option.
+
+    Options that change the scenario, such as ``--fault``, are folded into ``overrides`` or
+    ``vary``.
+    """
 
     sources: tuple[str, ...]
+    """The scenarios' names, files or folders."""
     overrides: tuple[str, ...]
+    """``PATH=VALUE`` texts, as for ``--set``."""
     seed: int | None
     seeds: int
     limits: tuple[str, ...]
@@ -25,7 +31,9 @@ class Request:
     # Single runs
     out: Path
     level: Level
+    """The detail of the trace, from ``--trace``."""
     spec: bool
+    """Whether the run is also checked against the specification of PBFT."""
     real: bool
     skip_faults: bool
     live: bool
@@ -37,6 +45,7 @@ class Request:
     vary: tuple[str, ...]
     rank: str | None
     screen: bool
+    """Whether runs are first estimated quickly, without consensus."""
     burst: bool
     time: str | None
     as_csv: bool
@@ -44,6 +53,6 @@ class Request:
     strict: bool
     jobs: int | None
     resizes: bool = False
-    """Whether the varied ``validators`` are those of ``--validators``."""
+    """Whether ``--validators`` lists several sizes, which are then the first varied setting."""
     varies_rate: bool = False
     """Whether the last varied setting has the values of ``--rate``."""

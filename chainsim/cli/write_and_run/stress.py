@@ -1,4 +1,8 @@
-"""``chainsim stress``: finds the outages that hold up most money, and writes a page on them."""
+"""``chainsim stress``: finds the outages that hold up most money, and writes a page on them.
+
+This module parses the options and prints the results; ``chainsim.api.stress`` does the work. Unless
+the test is ``full``, outages are first estimated without consensus, and the worst then run in full.
+"""
 
 from __future__ import annotations
 
@@ -121,6 +125,7 @@ def command(
         if as_json and as_csv:
             raise Refused("--json and --csv exclude each other")
         options.refuse_unwritable_folder(out)
+        # Unless the user chose --jobs, say so if the work falls back to a single process.
         on_fallback = None if jobs else output.note
         if jobs is None:
             jobs = available_cores() if where == LOCAL else 1

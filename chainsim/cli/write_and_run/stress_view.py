@@ -1,4 +1,9 @@
-"""The findings of ``chainsim stress`` and its worst targets, on one screen."""
+"""Prints the findings of ``chainsim stress`` and its worst targets, on one screen.
+
+A *target* is a city or party that the test takes down, at several *starts*. A *hold-up* is the most
+value that waits at one moment because of an outage. A *remedy* is a changed setting that is
+compared with the first one. A ``Wording`` has the sentences on one section of the results.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +30,7 @@ from chainsim.studies.stress.page.method import limits
 from chainsim.support.text.prose import sentences
 
 TARGETS: Final = 5
+"""The number of targets in the table."""
 
 
 def show_findings(
@@ -44,7 +50,7 @@ def show_findings(
         console.print(f"{opening.without_outage(findings, first.money)}\n")
     for statement in statements(first):
         head = f"{statement.heading}: {statement.amount}."
-        # Below a verdict, the screen has no room for the reasons.
+        # After the verdicts on remedies, the screen has no room for the reasons.
         reason = "" if findings.remedies and statement.outage else statement.reason
         words = " ".join(filter(None, (statement.label, reason)))
         console.print(
@@ -67,7 +73,7 @@ def show_findings(
 
 
 def show_provisional(analysis: Analysis, page: Path) -> None:
-    """Print the worst targets by their screened amounts, on standard error."""
+    """Print the worst targets by their quick estimates, on standard error, before full runs."""
     output.note(f"A provisional page is {page}")
     first = wordings(analysis)[0]
     if not first.section.worst:
@@ -89,6 +95,7 @@ def show_provisional(analysis: Analysis, page: Path) -> None:
 
 
 def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
+    """Print for each remedy whether it does better than the first setting."""
     reference, *remedies = analysis.findings.remedies
     is_brief = len(remedies) > 1  # only the page has room for the figures of several settings
     for remedy in remedies:
@@ -105,7 +112,7 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
 
 
 def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> None:
-    """Print the page's grid without its single starts, and say which targets are left out."""
+    """Print a table of each target's worst outage, and say which targets are left out."""
     grid = Grid(analysis, wording, TARGETS)
     lines = grid.lines
     names = (f"In {grid.unit}" if grid.unit else "Target", *(line.target for line in lines))

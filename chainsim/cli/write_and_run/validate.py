@@ -16,14 +16,16 @@ from scenarios.errors import printable
 @options.external
 def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
     """Check scenario files or shipped scenarios, and list every error with its location."""
-    wrong = 0
+    invalid_files = 0
     for file in files:
         try:
             scenario = load(file, overrides, files=output.line, preview=True)
         except Refused as refused:
-            wrong += 1
+            invalid_files += 1
             output.note(str(refused))
         else:
-            doubts = "".join(f"; warning: {printable(it)}" for it in scenario.warnings or ())
+            doubts = "".join(
+                f"; warning: {printable(warning)}" for warning in scenario.warnings or ()
+            )
             output.write(f"{file}: {scenario.name} is a valid scenario{doubts}\n")
-    return ExitCode.USAGE if wrong else ExitCode.OK
+    return ExitCode.USAGE if invalid_files else ExitCode.OK

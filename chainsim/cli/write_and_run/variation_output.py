@@ -1,4 +1,9 @@
-"""Prints the results of ``run --vary`` for people: the table, its notes, and any capacity."""
+"""Prints the results of ``run --vary`` for people: the table, its notes, and any capacity.
+
+A ``RunRow`` has the figures of one run, and a ``Point`` is one combination of varied settings,
+which may run with several seeds. ``tests_load`` says that ``--rate`` or ``--duration`` set a steady
+load.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ from scenarios.loading.stage1_read.by_hand import RATE
 
 
 def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:
-    """Prints the table of the runs, with its notes. Only a search has ``further`` columns."""
+    """Prints the table of the runs, with its notes. ``further`` has a capacity search's columns."""
     console, is_brief = output.console(), options.is_brief()
     if tests_load:
         parts = list(load_tables(rows, console.width, further, is_brief=is_brief))
@@ -42,6 +47,7 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
         if number:
             console.print()
         console.print(table)
+    # The rest are footnotes, each printed only if the table has something that needs it.
     console.print("--verbose prints every figure" if is_brief else NOTE, style="dim")
     if any(row.load and row.load.served_per_hour and not row.load.keeps_up for row in rows):
         console.print("~ an estimate: the load fell behind, or was too short to tell", style="dim")
@@ -74,12 +80,12 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
 
 
 def _show_load_notes(rows: Sequence[RunRow]) -> None:
-    """Says how to move each limit, or that the test has met none."""
+    """Says how to relieve each run's bottleneck, or that no run reached its capacity."""
     console = output.console()
     loads = [row.load for row in rows if row.load]
     if any(load.transactions_each > 1 for load in loads):
         console.print("rates are of trades, each of which takes several transactions", style="dim")
-    details: dict[Point, str] = {}  # The first seed that fell behind speaks for its row.
+    details: dict[Point, str] = {}  # Each setting gets the note of its first seed that fell behind.
     for row in rows:
         if row.load and (limit := limit_of(row.load)) and limit.detail:
             details.setdefault(row.point, limit.detail)

@@ -69,6 +69,9 @@ from scenarios.tables.metrics import (
     WHOLE_RUN_RATES,
 )
 
+# In this module, ``rows`` are all runs, and ``groups`` holds one list of runs (one per seed) for
+# each combination of settings. ``settings`` are the table's left columns, and ``figures`` the rest.
+
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
 VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
@@ -91,6 +94,7 @@ def _per_block(total: Callable[[RunRow], int | None]) -> Callable[[RunRow], int 
 
 
 def _tenths(count: int) -> str:
+    """Formats a number of tenths, with one decimal below 100 and rounded from there on."""
     return f"{count // 10}.{count % 10}" if count < 1000 else f"{(count + 5) // 10:,}"
 
 
@@ -155,8 +159,8 @@ def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[ResultColu
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, further)
     ranked = [column for name in BRIEF for column in figures if column.name == name]
-    kept = _leading(settings, ranked, width)
-    return _table(settings, [column for column in figures if column in kept])
+    shown = _leading(settings, ranked, width)
+    return _table(settings, [column for column in figures if column in shown])
 
 
 def tables(
@@ -169,18 +173,22 @@ def tables(
 def load_tables(
     rows: Sequence[RunRow], width: int, further: Sequence[ResultColumn], *, is_brief: bool
 ) -> Iterator[Table]:
-    """The tables of a test with ``--rate``. The first has only the columns of the load, and the
-    brief form has no others. A search has its own verdict in ``further``, and names its limit."""
+    """The tables of a test with ``--rate``. The first has only the figures of the load, and the
+    brief form has no second. In a capacity search, ``further`` replaces the column "keeps up"."""
     groups = list(by_point(rows).values())
     settings, others = _columns(rows, width, ())
     paths = (parse_setting(setting).path for setting in rows[0].point)
-    settings = [it for path, it in zip(paths, settings, strict=True) if not path.endswith("].rate")]
+    # The column of a varied rate is replaced by the rate that was offered.
+    settings = [
+        column for path, column in zip(paths, settings, strict=True) if not path.endswith("].rate")
+    ]
     loads = [[run.load for run in runs if run.load] for runs in groups]
-    settings.append(("offered", *(rate(own[0].offered_per_hour) if own else "-" for own in loads)))
+    offered = (rate(group[0].offered_per_hour) if group else "-" for group in loads)
+    settings.append(("offered", *offered))
     main = [*further, _served(groups)]
     for heading, name in LOAD_PERCENTILES.items():
         main.append(ResultColumn(heading, _medians(name, groups)))
-    refused = [max((load.refused for load in own), default=0) for own in loads]
+    refused = [max((load.refused for load in group), default=0) for group in loads]
     if any(refused):
         main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
@@ -190,14 +198,16 @@ def load_tables(
     yield from _split(settings, main, width)
     if not is_brief:
         shown = {"finality_p50", "finality_p99", *(column.name for column in main)}
-        yield from _split(settings, [it for it in others if it.name not in shown], width)
+        yield from _split(
+            settings, [column for column in others if column.name not in shown], width
+        )
 
 
 def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
     while figures:
-        here = _leading(settings, figures, width)
-        yield _table(settings, here)
-        figures = figures[len(here) :]
+        leading = _leading(settings, figures, width)
+        yield _table(settings, leading)
+        figures = figures[len(leading) :]
 
 
 def _leading(settings: list[Column], figures: list[ResultColumn], width: int) -> list[ResultColumn]:
@@ -207,14 +217,15 @@ def _leading(settings: list[Column], figures: list[ResultColumn], width: int) ->
 
 
 def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
-    left = [place for place, it in enumerate(figures, len(settings)) if it.is_left_aligned]
+    left = [place for place, column in enumerate(figures, len(settings)) if column.is_left_aligned]
     return table_of([*settings, *(column.text for column in figures)], left)
 
 
 def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
     cells = []
     for runs in groups:
-        note = max(run.bound_note(name) for run in runs)  # One such seed may lower the median.
+        # A seed whose figure is only a lower bound may lower the median, so its note is kept.
+        note = max(run.bound_note(name) for run in runs)
         figure = median_figure(name, runs)
         cells.append(f"{figure}{note}" if figure else "-")
     return cells
@@ -254,6 +265,7 @@ def _columns(
         *further,
         *_money(groups),
     ]
+    # Money that escaped an authority's order, and debt that stayed overnight.
     for name in (ESCAPED, OVERNIGHT):
         for asset in _assets_with(name, groups):
             figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
@@ -282,14 +294,15 @@ def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
 
 
 def _verdict(runs: Sequence[RunRow]) -> str:
+    """The worst verdict among one setting's runs, and in how many it occurs unless in all."""
     verdicts = [verdict_of(row) for row in runs]
-    many = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
-    return worst if many == len(runs) else f"{worst} in {many} of {len(runs)}"
+    count = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
+    return worst if count == len(runs) else f"{worst} in {count} of {len(runs)}"
 
 
 def verdict_of(row: RunRow) -> str:
     """The table's verdict on one run: that of its checks, unless its money fared worse."""
-    return max((row.verdict, *(HARMS[it] for it in row.money.harms)), key=VERDICTS.index)
+    return max((row.verdict, *(HARMS[harm] for harm in row.money.harms)), key=VERDICTS.index)
 
 
 def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
@@ -297,7 +310,7 @@ def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     because a median would hide a rare loss."""
     for outcome in MONEY:
         harmed = (row.money for runs in groups for row in runs if outcome in row.money.harms)
-        assets = (line.asset for it in harmed for line in it.totals if line.part(outcome))
+        assets = (line.asset for money in harmed for line in money.totals if line.part(outcome))
         for asset in dict.fromkeys(assets):
             yield ResultColumn(outcome, [_worst(runs, outcome, asset) for runs in groups])
 
@@ -318,7 +331,7 @@ def hold_up_note(rows: Sequence[RunRow]) -> str:
 
 
 def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
-    money = max((row.money for row in runs), key=lambda own: own.amount(asset, HELD_UP) or 0)
+    money = max((row.money for row in runs), key=lambda money: money.amount(asset, HELD_UP) or 0)
     if not (minor := money.amount(asset, HELD_UP)):
         return "-" if minor is None else "0"
     return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
@@ -358,5 +371,5 @@ def _assets_with(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:
 
 def _worst(runs: Sequence[RunRow], outcome: Literal["failed", "late", "open"], asset: str) -> str:
     parts = ((row.money.part(outcome, asset), row.money) for row in runs)
-    part, money = max(parts, key=lambda it: (it[0].value, it[0].count))
+    part, money = max(parts, key=lambda pair: (pair[0].value, pair[0].count))
     return f"{money.value(outcome, asset)} ({part.count:,})" if part else "0"

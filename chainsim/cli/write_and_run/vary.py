@@ -1,4 +1,11 @@
-"""``chainsim run --vary``: compares or ranks settings, or finds the limit of one."""
+"""``chainsim run --vary``: compares or ranks settings, or finds the limit of one.
+
+Lists of values (``A,B,C``) are compared in a table. A stepped range (``every:2h``) makes a *stress
+test*, whose runs are ranked by their harm; *screening* first estimates them without consensus.
+``LOW..HIGH`` with ``--limit`` searches for the highest value that meets the limit.
+
+A ``Point`` is one combination of settings, as ``PATH=VALUE`` texts, and a ``RunRow`` is one run.
+"""
 
 from __future__ import annotations
 
@@ -46,8 +53,9 @@ from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 
 PAGE: Final = ".html"
+"""The suffix for which ``--chart`` writes a stress test's page instead of a picture."""
 MANY_RUNS: Final = 100
-"""The size from which a test says how many runs it has."""
+"""A test of at least this many runs announces their number."""
 STRICT_IN_FULL: Final = "--strict runs every row in full, because screening checks nothing."
 
 
@@ -57,21 +65,21 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
     limit_s = None if request.time is None else options.seconds("--time", request.time)
     listed = parsed(request.vary)
     varied = [_split(text) for text in request.vary]
-    has_range = any(is_range(path, it) for path, values in listed for it in values)
+    has_range = any(is_range(path, value) for path, values in listed for value in values)
     if request.chart is not None:
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
-    ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
+    searched = [(path, values) for path, values in varied if _is_searched(path, values)]
     jobs = request.jobs or available_cores()
     if request.limits and (has_range or request.rank is not None or request.screen):
         raise Refused("--limit doesn't work with a stress test's ranges, --rank or --screen")
-    if not ranges:
+    if not searched:
         if request.burst or request.time is not None:
             raise Refused("--burst and --time require a search, with --vary PATH=LOW..HIGH")
         return _compare(request, jobs, listed, suites)
-    if request.limits and len(ranges) > 1:
+    if request.limits and len(searched) > 1:
         raise Refused("a search requires one range, and lists or single values for other settings")
     if not request.limits:
-        is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
+        is_start = any(START_PATH.fullmatch(path) for path, _ in searched)
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
             '--limit "finality_p99 <= 1s"'
@@ -83,8 +91,8 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         )
     if request.strict or request.junit:
         raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
-    others = grid([(path, values) for path, values in listed if path != ranges[0][0]])
-    answers = _searches(request, jobs, limit_s, others, *ranges[0])
+    others = grid([(path, values) for path, values in listed if path != searched[0][0]])
+    answers = _searches(request, jobs, limit_s, others, *searched[0])
     _print_searches(request, answers, is_single=len(others) == 1 and not others[0])
     codes = [ExitCode(answer.exit_code) for answer in answers.values()]
     return decisive(codes if len(answers) == len(others) else [*codes, ExitCode.INTERRUPTED])
@@ -92,7 +100,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
 
 def _is_searched(path: str, values: str) -> bool:
     """Whether the values of a setting are ``LOW..HIGH``."""
-    return any(RANGE in it and not is_range(path, it) for it in values_of(values))
+    return any(RANGE in value and not is_range(path, value) for value in values_of(values))
 
 
 def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> int:
@@ -123,6 +131,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         load_options.announce(variants.scenarios.values(), request.seeds)
     runs = Runs(variants, request.seeds)
     if screens:
+        # Full runs confirm the worst rows and, for a page, the rows that it quotes.
         confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
         runs = ScreenedRuns(
             variants,
@@ -152,8 +161,9 @@ def conclude(
     if strict and (failing := [row for row in rows if row.exit_code]):
         reason = "; ".join(failing[0].failures) or failing[0].verdict
         output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
+    # Without --strict, only a violation of safety fails the command.
     codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
-    codes = [it for it in codes if strict or it == ExitCode.SAFETY]
+    codes = [code for code in codes if strict or code == ExitCode.SAFETY]
     if len(rows) < runs.total:
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
     elif is_interrupted:
@@ -182,10 +192,15 @@ def _print_searches(
     ]
     rows = [trial.row for trial in trials]
     if request.as_csv:
-        cells = [it for answer in answers.values() for it in variation_export.search_cells(answer)]
+        cells = [
+            cell for answer in answers.values() for cell in variation_export.search_cells(answer)
+        ]
         output.write(variation_export.as_csv(rows, None, cells))
     elif request.as_json:
-        searches = {it: variation_export.as_json(own.rows, own) for it, own in answers.items()}
+        searches = {
+            point: variation_export.as_json(answer.rows, answer)
+            for point, answer in answers.items()
+        }
         several = {"searches": [{"point": point, **fields} for point, fields in searches.items()]}
         output.write_json({"interrupted": False} | searches[()] if is_single else several)
     else:
@@ -319,6 +334,7 @@ def _searches(
 
 
 def _overrides(request: Request, point: Point) -> Point:
+    """All overrides of one run. Its size from ``--validators``, if any, is the first setting."""
     if not request.resizes:
         return (*request.overrides, *point)
     size, *others = point

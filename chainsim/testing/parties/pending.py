@@ -1,4 +1,9 @@
-"""A request of a simulated party, and its result in the form that a deployed party reports."""
+"""Handles for the requests that a test sends for a simulated party, such as a bank.
+
+A request is one transaction, or a *verb*: an action such as ``pay``, which sends all the
+transactions that it needs. Its handle looks the result up in the simulation (``Stepper``), and
+gives it as the same ``Result`` that a party on a real network would get.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,8 @@ from scenarios.workload import Submission
 
 
 def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
-    """A result whose detail has real amounts, and the scenario's own parties and roles."""
+    """Rewords the detail of a refusal with formatted amounts and the scenario's parties and
+    roles."""
     if result.ok or not result.code or not result.detail:
         return result
     added = (step for verb in stepper.recording.sent for step in verb.submissions)
@@ -68,6 +74,7 @@ class Pending(GivesHints):
 
 
 def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
+    """Builds the record that a deployed party keeps of a request, which ``outcomes`` expects."""
     transaction = decode(operation)
     assert transaction is not None
     chain, reference = stepper.simulation.genesis.hash.hex(), transaction.reference or ""
@@ -75,15 +82,18 @@ def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) 
 
 
 def _result(stepper: Stepper, intent: Intent, answer: records.Final | Result) -> Result:
+    """Converts a client's answer to a ``Result`` with the transaction's type and reference."""
     result = answer if isinstance(answer, Result) else _final(stepper, intent, answer)
     return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
 
 
 def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
+    """Converts the trace record of a reply that a client accepted to a ``Result``."""
     outcome = outcome_of(final.result)
     if outcome is None:  # only Byzantine validators send such a reply
         return Result(number=final.number, detail="the reply is unreadable")
     result = outcomes.final_result(intent, final.number, outcome)
+    # The party has used this reference before, so look up the transaction that used it first.
     if is_conflict(result) and (validator := stepper.most_advanced()):
         party = stepper.simulation.clients[final.node]
         if first := validator.ledger.get(REFERENCE, party, intent.reference):
@@ -139,17 +149,19 @@ class Unsent(Pending):
 
 
 class PendingVerb(Pending):
-    """The verb that was added last. Its result is that of the transaction that decided it."""
+    """The verb that the test sent last. Its result is that of the transaction that decided it."""
 
     def __init__(self, stepper: Stepper) -> None:
         recording = stepper.recording
         sent = recording.sent[-1]
         due_us = sent.submissions[-1].at_us
-        if sent.verb.spec.admit:  # A time-out must not hide that the node has failed to catch up.
+        # ``admit`` adds a validator. A time-out must not hide that it has failed to catch up.
+        if sent.verb.spec.admit:
             due_us += 2 * CATCH_UP_US  # before the vote, and after it
         super().__init__(stepper, str(recording.verbs[-1]), due_us)
         self._index: Final = len(recording.verbs) - 1
         self._ticket: Ticket | None = None
+        # A verb of a single transaction can show its request number before it has a result.
         if len(sent.submissions) == 1 and sent.run and sent.run.steps[0].state == "sent":
             self._ticket = stepper.last_ticket(sent.submissions[0].party)
 
@@ -169,6 +181,7 @@ class PendingVerb(Pending):
 
 def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     """The result of a verb that has an outcome."""
+    # If the test has repeated a verb, the first sending has the outcome.
     original = sent.original
     outcome, run = original.outcome, original.run
     assert outcome is not None
@@ -176,6 +189,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     step, units = run.steps[outcome.position], scenario_units(stepper.simulation.scenario)
     intent = _intent(stepper, step.operation or step.plan.operation)
     if (run.stop or run.seat) and not outcome.ok:
+        # The verb gave up, or could not change the validator set.
         reason = stop_reason(outcome, run.verb, step.plan)
         result = Result(code=outcome.code, detail=reason)
         if not run.verb.first:
@@ -183,11 +197,13 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     elif outcome.position in run.skipped:  # The verb had nothing to send.
         result = _result(stepper, intent, Result(code=outcome.code))
     elif isinstance(step.answer, records.Refused):
+        # The client gave the request up without a result from the ledger.
         lost = Result(number=step.answer.number or None, detail=step.answer.reason)
         result = _result(stepper, intent, lost)
     else:
         result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
         if result.ok and not outcome.ok:
+            # The transaction succeeded, but the verb did not achieve all that it asked for.
             detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
             result = replace(result, code=outcome.code or None, detail=detail)
         else:

@@ -1,8 +1,8 @@
-"""Gives a party the lines of its statement that follow a cursor.
+"""Gives a simulated party the new lines of its account statement, page by page.
 
-A cursor names a chain, a height, the hash of that block, and the party or account. So it outlives
-the service that stored it, and is refused for another holder or on another branch of a fork, where
-it would skip or repeat deals.
+Each page ends with a cursor, ``chain:height:block hash:holder``, where the holder is a party or an
+account. The service under test can store a cursor, and use it after its own restart. A cursor is
+refused for another holder or on another branch of a fork, where it would skip or repeat lines.
 """
 
 from __future__ import annotations
@@ -41,6 +41,7 @@ class StatementFeed:
         self._stepper: Final = stepper
         self._genesis: Final = stepper.simulation.genesis
         self._openings: Final[dict[str, Counter[str]]] = defaultdict(Counter)
+        """The balances at genesis, by account and asset, in minor units such as cents."""
         for (account, asset, _), minor in opening_balances(self._genesis).items():
             self._openings[account][asset] += minor
         self._reset()
@@ -48,9 +49,10 @@ class StatementFeed:
     def _reset(self) -> None:
         self._book = DealBook(self._genesis, Subjects.of(self._genesis))
         self._hashes = [self._genesis.hash]
+        """The hash of each block read so far, by height; the genesis has height 0."""
 
     def page(self, party: str, account: str | None, after: str | None) -> StatementPage:
-        """The lines of one account, or else of all that ``party`` owns."""
+        """The lines after the cursor ``after``, for one account or else for all of ``party``."""
         blocks = self._new_blocks()
         if blocks and blocks[0].header.parent != self._hashes[-1]:  # another branch is longer
             self._reset()
@@ -59,12 +61,12 @@ class StatementFeed:
             self._book.add_block(block)
             self._hashes.append(block.header.hash)
         holder, height = account or party, len(self._hashes) - 1
-        above = 0 if after is None else self._height(after, holder)
-        if after and above >= height:  # restarted validators may even be behind the cursor
+        cursor_height = 0 if after is None else self._height(after, holder)
+        if after and cursor_height >= height:  # restarted validators may even be behind the cursor
             return StatementPage([], after)
         owners = self._book.subjects.owners
         accounts = [account] if account else [id_ for id_ in owners if owners[id_] == party]
-        lines = self._book.lines({id_: self._openings[id_] for id_ in accounts}, above)
+        lines = self._book.lines({id_: self._openings[id_] for id_ in accounts}, cursor_height)
         return StatementPage(list(lines), self._cursor(height, holder))
 
     def _new_blocks(self) -> list[Block]:
@@ -77,6 +79,7 @@ class StatementFeed:
         return f"{chain}:{height}:{block}:{holder}"
 
     def _height(self, cursor: object, holder: str) -> int:
+        """The height in a cursor. Raises ``WrongUse`` for another chain, holder or branch."""
         chain = self._genesis.hash.hex()[:_DIGITS]
         parts = re.fullmatch(f"{chain}:([0-9]{{1,18}}):[0-9a-f]{{{_DIGITS}}}:(.+)", str(cursor))
         if not parts:

@@ -1,4 +1,8 @@
-"""Applies the QBFT preset ``besu`` to a generated scenario."""
+"""Makes a randomly generated scenario behave like Hyperledger Besu, an implementation of QBFT.
+
+Under the preset ``besu``, validators relay each other's messages, and make a block in every block
+interval (period), even an empty one. The timers are lengthened to keep such a run affordable.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +18,9 @@ from scenarios.support.rng import Stream
 from scenarios.values.units import SECOND_US
 
 MAX_MESSAGES: Final = 6_000
-"""About the messages that the blocks of a run may take; there is one in every period."""
+"""Approximate budget of messages for all the blocks of a run."""
 MAX_TIMEOUTS: Final = 12
-"""The most request time-outs in one period."""
+"""Maximum number of a client's request time-outs in one block interval."""
 PRESET: Final = """
 schema = 2
 name = "preset"
@@ -24,6 +28,7 @@ duration = "1s"
 validators = 4
 consensus.protocol = "besu"
 """
+"""A minimal scenario, which is loaded only to get the preset's QBFT options."""
 
 
 def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
@@ -32,15 +37,15 @@ def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
     and every machine can execute a transaction per block."""
     rules, settings = load_text(PRESET).consensus.qbft, scenario.consensus
     assert rules is not None
-    if stream.chance(500_000):
+    if stream.chance(500_000):  # in parts per million
         rules = replace(rules, max_build_percent=spread(stream, 50, 500))
     n, world = len(scenario.validators), world_settings(scenario)
-    stops = (getattr(it, "stop", 0) for it in scenario.workload)
+    stops = (getattr(workload, "stop", 0) for workload in scenario.workload)
     run_us = max([SECOND_US, *stops, *map(end_us, scenario.faults)]) + 4 * settings.request_timeout
     execute_us = max(world.machine(node).cpu.execute for node in world.nodes)
     interval_us = max(
         settings.block_interval,
-        run_us * 2 * n**3 // MAX_MESSAGES,
+        run_us * 2 * n**3 // MAX_MESSAGES,  # two rounds of n * n votes, each relayed n times
         settings.status_interval * n // 2,
         3 * execute_us,
     )

@@ -1,4 +1,9 @@
-"""Generates a scenario's random faults; the module ``generator`` states their guarantees."""
+"""Generates the random faults of a scenario, within the limits that ``generator`` states.
+
+``Stream`` is a seeded source of random numbers. Probabilities, factors and clock rates are in parts
+per million (``PPM``), so ``stream.chance(300_000)`` is true in 30 % of the cases. A kind of fault
+that is listed several times is drawn more often.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +37,7 @@ _BEHAVIOURS: Final = (
 
 def spread(stream: Stream, low: int, high: int) -> int:
     """A random integer from ``low`` to ``high``, distributed about log-uniformly."""
+    # Pick one of the ranges low..2*low, 2*low..4*low and so on, then a number within it.
     floor = low << stream.below(max(1, ((high - 1) // low).bit_length()))
     return stream.between(floor, min(high, 2 * floor))
 
@@ -57,10 +63,13 @@ class FaultDraws:
         """Generate all faults; in about one schedule in ten, a fault lasts beyond ``long_us``."""
         stream, n = self._stream, len(self._ids)
         model = self._protocol.fault_bound
+        # ``spare`` is the number of validators that a quorum can do without.
         f, spare = max_byzantine(n, model), n - quorum_size(n, model)
         order = stream.sample(self._ids, n)
         byzantine = order[: stream.between(1, f)] if f and stream.chance(300_000) else []
         honest = order[len(byzantine) :]
+        # The dead validators crash for good: either too many for a quorum, or few enough that
+        # the honest rest still forms one.
         dead = []
         if stream.chance(70_000):
             dead = honest[: stream.between(spare + 1, len(honest))]
@@ -71,6 +80,7 @@ class FaultDraws:
         after_traffic = dead and self._bursts and stream.chance(250_000)
         from_us = self._bursts[-1].stop + 10 * SECOND_US if after_traffic else 0
         faults += [_fault("crash", node=id_, at=max(from_us, self._moment_us())) for id_ in dead]
+        # Up to four temporary faults, and sometimes a very long one.
         lengths = [spread(stream, MILLISECOND_US, long_us // 2) for _ in range(stream.below(5))]
         if stream.chance(100_000):
             lengths.append(spread(stream, long_us + SECOND_US, 160 * MINUTE_US))
@@ -97,12 +107,14 @@ class FaultDraws:
         return stream.pick((during, max(1, burst.start - offset_us), burst.stop + offset_us))
 
     def _window(self) -> dict[str, int]:
+        """Choose a random start and length, as fields of a fault."""
         return {
             "at": self._moment_us(),
             "for_": spread(self._stream, MILLISECOND_US, 2 * MINUTE_US),
         }
 
     def _some(self, limit: int) -> tuple[str, ...]:
+        """Choose from one to ``limit`` validators."""
         return tuple(sorted(self._stream.sample(self._ids, spread(self._stream, 1, limit))))
 
     def _clock_error(self, node: str, max_us: int) -> Fault:
@@ -113,9 +125,10 @@ class FaultDraws:
         """Generate faults that make ``node`` Byzantine: misbehaviour, data loss or clock errors."""
         stream, window = self._stream, self._window()
         if not stream.chance(250_000):
-            able = possible(_BEHAVIOURS, self._protocol)
+            behaviours = possible(_BEHAVIOURS, self._protocol)
             timing = window if stream.chance(300_000) else {}
-            return [_fault("byzantine", node=node, behaviour=stream.pick(able), **timing)]
+            return [_fault("byzantine", node=node, behaviour=stream.pick(behaviours), **timing)]
+        # A validator that forgets its votes or has a wrong clock also counts as Byzantine.
         match stream.pick(("amnesia", "lost-fsync", "bit-rot", "drift", "clock")):
             case "amnesia":
                 return [_fault("crash", node=node, mode="amnesia", **window)]
@@ -141,9 +154,11 @@ class FaultDraws:
         fields["downtime" if kind == "restart" else "for_"] = length_us
         if kind == "torn-write":
             return _with_crash(_fault(kind, at=self._moment_us(), **fields))
+        # Some faults begin at a protocol event (a trigger) instead of a fixed time.
         # A long triggered fault could outlast the run, and would then count as permanent.
         if length_us < 30 * SECOND_US and stream.chance(150_000):
             steps = ("prepared", "committed", "executed", "view-change-started")
+            # An opaque protocol is one whose messages chainsim can't read.
             event = stream.pick(tuple(OPAQUE_TRIGGERS) if self._protocol.opaque else steps)
             return [_fault(kind, when=When(event=event, count=spread(stream, 1, 4 * n)), **fields)]
         return [_fault(kind, at=self._moment_us(), **fields)]
@@ -164,6 +179,7 @@ class FaultDraws:
             effects |= {"latency": delay_us, "bandwidth": 1000 * spread(stream, 16, 1000)}
             fields.update(stream.sample(list(effects.items()), stream.between(1, 2)))
         elif kind == "mangle":
+            # The messages that agree on a block, and those that change the view.
             types = (*self._protocol.agreement, *self._protocol.moves, "checkpoint", "status")
             fields |= {"type": stream.pick(types), "probability": share}
             effects = {"drop": True, "delay": delay_us, "replay": delay_us}

@@ -5,8 +5,12 @@ Byzantine behaviour may be permanent. Either the remaining honest validators for
 leader, and the run must be live, or the crashes alone leave no quorum. Faults of clients and
 observers change neither.
 
-Quantities are chosen independently and log-uniformly. Each scenario also gets a random message
-budget, which caps the number of transfers and sets lower limits for the periodic timers.
+Quantities are chosen independently and log-uniformly (``spread``). Each scenario also gets a random
+*budget* of messages, which caps the number of transfers and sets lower limits for the periodic
+timers, such as the interval of the STATUS message that each validator broadcasts.
+
+Probabilities are in parts per million, and rates are per hour. ``Usage`` tells how much of the
+protocol's fault tolerance a scenario uses up: a negative ``safety_margin`` means too many faults.
 """
 
 from __future__ import annotations
@@ -39,6 +43,7 @@ from scenarios.workload.transfers import Transfers
 
 PROTOCOLS: Final = ("pbft", "qbft")
 SIZES: Final = (*[4] * 12, 5, 5, 5, 6, 6, 7, 7, 7, 7, 1, 2, 3, 10, 10, 16)
+"""The numbers of validators to draw from; a repeated number is more likely."""
 TRANSPORTS: Final[tuple[Literal["ordered", "tcp"] | None, ...]] = (
     *[None] * 4,
     "ordered",
@@ -52,6 +57,7 @@ OVERLOAD_TRANSFERS: Final = 20
 MAX_GOSSIPING: Final = 7
 """Gossip multiplies the messages by the number of validators."""
 _MATRIX: Final = "pakistan-gulf"
+"""The built-in table of latencies between cities."""
 
 
 def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenario:
@@ -60,15 +66,16 @@ def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenar
     load or list of leaders. With ``besu`` it runs under that preset."""
     stream = Stream(seed, "generator")
     scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
+    # Each aspect has a random stream of its own, so its draws don't shift those of the others.
     scenario = with_machines(Stream(seed, "generator/machines"), scenario)
     scenario = with_transport(Stream(seed, "generator/transport"), scenario)
     if besu:
         scenario = with_besu(Stream(seed, "generator/besu"), scenario)
     if additions:
         scenario = with_recovery(Stream(seed, "generator/recovery"), scenario)
-        listed = with_drawn_leaders(scenario)
-        if not besu and Usage(listed).keeps_leader:
-            scenario = listed
+        with_leader_list = with_drawn_leaders(scenario)
+        if not besu and Usage(with_leader_list).keeps_leader:
+            scenario = with_leader_list
         scenario = with_participants(Stream(seed, "generator/participants"), scenario)
     return validated(scenario)
 
@@ -78,12 +85,12 @@ def _draw_for_besu(stream: Stream) -> Scenario:
     are faulty even if restarts make them forget their votes."""
     while True:
         scenario = draw_scenario(stream, ("qbft",))
-        forgetful = _having(scenario, Qbft(remember_round=False))
+        forgetful = _with_qbft(scenario, Qbft(remember_round=False))
         if len(scenario.validators) <= MAX_GOSSIPING and Usage(forgetful).safety_margin >= 0:
             return scenario
 
 
-def _having(scenario: Scenario, rules: Qbft) -> Scenario:
+def _with_qbft(scenario: Scenario, rules: Qbft) -> Scenario:
     consensus = msgspec.structs.replace(scenario.consensus, qbft=rules)
     return msgspec.structs.replace(scenario, consensus=consensus)
 
@@ -130,10 +137,10 @@ def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Sce
     )
     consensus = _consensus(stream, scenario, protocol, budget, busy_us)
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
-    return _with_qbft_rules(scenario, budget, busy_us) if protocol == "qbft" else scenario
+    return _with_random_qbft(scenario, budget, busy_us) if protocol == "qbft" else scenario
 
 
-def _with_qbft_rules(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
+def _with_random_qbft(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
     """Randomise the QBFT options of half of the scenarios, using a separate random stream."""
     stream = Stream(scenario.seed, "qbft-rules")
     if stream.chance(500_000):
@@ -143,20 +150,21 @@ def _with_qbft_rules(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
         stream.chance(500_000) for _ in range(8)
     )
     gossip = gossip and n <= MAX_GOSSIPING
-    usage = Usage(_having(scenario, Qbft(remember_round=False)))
+    usage = Usage(_with_qbft(scenario, Qbft(remember_round=False)))
     # Empty blocks must neither exceed the message budget nor saturate a node.
     copies = n if gossip else 1
     run_us = busy_us + 4 * settings.request_timeout
     empty_us = max(run_us * 8 * n * n * copies // budget, settings.status_interval * copies)
-    # A cap is live only if a round fits into it, and no quorum needs a validator that ran ahead.
-    transfers = sum(_count(it) for it in scenario.workload if isinstance(it, Transfers))
+    # A cap on the round time-out is live only if a round fits into it, and no quorum needs a
+    # validator that ran ahead.
+    transfers = sum(_count(burst) for burst in scenario.workload if isinstance(burst, Transfers))
     round_us = settings.status_interval + scenario.disk.fsync + transfers * _service_us(scenario)
     cap_us = max(settings.request_timeout, 16 * copies * round_us) * spread(stream, 1, 8)
     empty_us *= spread(stream, 1, 8) if empty else 1
     capped = capped and early and not usage.faulty
     # Under a cap, rounds that lose their messages could fail for ever.
     sends_once = stream.chance(500_000) and not capped
-    return _having(
+    return _with_qbft(
         scenario,
         Qbft(
             early_round_change=early,
@@ -256,12 +264,13 @@ def _traffic(
     now_us = 0
     for index in range(stream.between(1, 3)):
         if overload and index == 0:
+            # The rate is 1.2 to 30 times what the leader can serve.
             count = spread(stream, OVERLOAD_TRANSFERS, max(30, min(300, budget // (16 * n))))
             rate = HOUR_US * spread(stream, 12, 300) // (10 * _service_us(cluster))
         else:
             count = spread(stream, 1, max(3, min(60, budget // (20 * n * n))))
-            rate = spread(stream, 120, 1000 * 3600)
-        rate -= rate % 10  # stays an integer when time is scaled by ten
+            rate = spread(stream, 120, 1000 * 3600)  # from two a minute to 1,000 a second
+        rate -= rate % 10  # stays an integer if all times of the scenario are scaled by ten
         start = now_us + spread(
             stream, 10 * MILLISECOND_US, 20 * MINUTE_US if index else 10 * SECOND_US
         )
@@ -280,6 +289,8 @@ def _consensus(
     block_interval = spread(stream, MILLISECOND_US, 10 * SECOND_US)
     view_change_timeout = spread(stream, 50 * MILLISECOND_US, MINUTE_US)
     round_trip_us = largest_round_trip_us(scenario)
+    # Estimate how long one exchange of votes takes, how long all transfers take to get through, and
+    # how long requests wait if the quorum is lost for good.
     broadcast_us = cpu.sign + n * (cpu.verify + MESSAGE_BITS * SECOND_US // network.bandwidth)
     drain_us = block_interval + 3 * round_trip_us + transfers * _service_us(scenario)
     stuck_us = scenario.duration if ends_without_quorum(scenario) else 0
@@ -313,6 +324,7 @@ def _consensus(
 
 
 def _count(burst: Transfers) -> int:
+    """The number of transfers in a burst: its length times its rate, rounded up."""
     return -((burst.start - burst.stop) * burst.rate // HOUR_US)
 
 

@@ -1,4 +1,7 @@
-"""Adds random hardware, client settings and block size limits to a generated scenario."""
+"""Adds random hardware, client settings and block size limits to a generated scenario.
+
+``stream.chance`` takes a probability in parts per million, and ``spread`` draws log-uniformly.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,9 @@ T = TypeVar("T")
 MESSAGE_BITS: Final = 800
 """A lower bound on the size of a signed transfer, and about the size of a vote."""
 MAX_SLOWDOWN: Final = 10
+"""The largest factor by which a machine's own hardware is slower than the scenario's default."""
 MIN_KBIT: Final = 32
+"""The lowest bandwidth that is drawn, in kbit/s."""
 
 
 def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
@@ -33,16 +38,20 @@ def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
         scenario,
         cpu=replace(scenario.cpu, cores=_maybe(stream, lambda: spread(stream, 2, 32))),
         network=replace(scenario.network, downlink=_maybe(stream, lambda: _link(stream, scenario))),
-        validators=tuple(_validator(stream, scenario, it) for it in scenario.validators),
+        validators=tuple(_validator(stream, scenario, node) for node in scenario.validators),
     )
     world, n = world_settings(scenario), len(scenario.validators)
     machines = [world, *map(world.machine, world.nodes)]
     slowest_bps = min(
-        bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps
+        bps
+        for machine in machines
+        for bps in (machine.network.bandwidth, machine.network.downlink)
+        if bps
     )
-    broadcast_us = max(it.cpu.sign + n * it.cpu.verify for it in machines)
+    # The time that the slowest machine needs to exchange one message with every validator.
+    broadcast_us = max(machine.cpu.sign + n * machine.cpu.verify for machine in machines)
     broadcast_us += n * MESSAGE_BITS * SECOND_US // slowest_bps
-    # The copies of one payload take at most a quarter of a second, or of a time-out.
+    # Sending a payload to all validators takes at most a quarter of a second, or of a time-out.
     sending_us = min(SECOND_US, scenario.consensus.request_timeout) // 4
     max_payload = max(16, min(MAX_PAYLOAD_BYTES, slowest_bps * sending_us // (8 * n * SECOND_US)))
     clients = _clients(stream, scenario, max_payload)
@@ -56,6 +65,7 @@ def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
 
 
 def _maybe(stream: Stream, draw: Callable[[], T]) -> T | None:
+    """A drawn value in 40 % of the cases; otherwise None, which keeps the default."""
     return draw() if stream.chance(400_000) else None
 
 
@@ -70,7 +80,7 @@ def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Vali
     if not stream.chance(250_000):
         return validator
 
-    def own(usual_us: int) -> int | None:
+    def slower(usual_us: int) -> int | None:
         return _maybe(stream, lambda: spread(stream, usual_us, MAX_SLOWDOWN * usual_us))
 
     cpu = scenario.cpu
@@ -78,15 +88,19 @@ def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Vali
     return replace(
         validator,
         cpu=OwnCpu(
-            sign=own(cpu.sign), verify=own(cpu.verify), execute=own(cpu.execute), cores=cores
+            sign=slower(cpu.sign),
+            verify=slower(cpu.verify),
+            execute=slower(cpu.execute),
+            cores=cores,
         ),
-        disk=OwnDisk(fsync=own(scenario.disk.fsync)),
+        disk=OwnDisk(fsync=slower(scenario.disk.fsync)),
         bandwidth=_maybe(stream, lambda: _link(stream, scenario)),
         downlink=_maybe(stream, lambda: _link(stream, scenario)),
     )
 
 
 def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
+    """Choose how many equal replies a client waits for, and the sizes of payloads."""
     n, model = len(scenario.validators), declared(scenario).fault_bound
     count = stream.between(weak_quorum_size(n, model), quorum_size(n, model))
     choices = ClientSettings(), ClientSettings(replies="quorum"), ClientSettings(replies=count)

@@ -1,8 +1,11 @@
 """Adds a market workload, observers, faults of clients and reconfiguration to a scenario.
 
-None of these changes the correct verdict. Observers and clients have no vote, and a client that is
-lost for good need not be served. The validator set changes only if every set that the run can
-reach has at most f Byzantine members and a quorum of honest, running ones.
+None of these changes whether the run must be safe and live. Observers (nodes that only follow the
+chain) and clients have no vote, and a client that is lost for good need not be served. The
+validator set changes only if every set that the run can reach has at most f Byzantine members and
+a quorum of honest, running ones.
+
+Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
 
 from __future__ import annotations
@@ -36,7 +39,7 @@ from scenarios.workload.transfers import Transfers
 
 MARKET_DAYS: Final = 6
 MARKET_CLIENTS: Final = 16
-"""About the number of a market's requests that are open at once."""
+"""Approximate number of a market's requests that are open at once."""
 MAX_MESSAGES: Final = 16_000
 """A market or a reconfiguration is left out if it would add more messages than about this."""
 
@@ -57,13 +60,17 @@ def with_participants(stream: Stream, scenario: Scenario) -> Scenario:
 
 def _busy_us(scenario: Scenario) -> int:
     """The time at which the scenario's traffic and timed faults have all ended."""
-    stops = (getattr(it, "stop", 0) for it in scenario.workload)
+    stops = (getattr(workload, "stop", 0) for workload in scenario.workload)
     return min(scenario.duration - 1, max([SECOND_US, *stops, *map(end_us, scenario.faults)]))
 
 
 def _moment_us(stream: Stream, scenario: Scenario) -> int:
     """Choose a random time, preferably one at which requests are pending."""
-    spans = [(it.start, it.stop) for it in scenario.workload if isinstance(it, Transfers | Market)]
+    spans = [
+        (load.start, load.stop)
+        for load in scenario.workload
+        if isinstance(load, Transfers | Market)
+    ]
     start, stop = stream.pick([*spans, *spans, (1, _busy_us(scenario))])
     return min(_busy_us(scenario), stream.between(start, stop) + spread(stream, 10, SECOND_US))
 
@@ -73,6 +80,7 @@ def _with(scenario: Scenario, *faults: Fault) -> Scenario:
 
 
 def _with_refusals(scenario: Scenario) -> Scenario:
+    """Let the scenario pass even if the ledger refuses some of its transactions."""
     return replace(scenario, expect=replace(scenario.expect, refusals="ignore"))
 
 
@@ -82,18 +90,20 @@ def _market_base() -> Scenario:
 
 
 def _market(stream: Stream, scenario: Scenario) -> Scenario:
-    """Add the genesis of ``explore-money``, and six business days of random market activity."""
+    """Add six business days of random trading, with the parties and assets of the built-in scenario
+    ``explore-money``."""
     n, consensus, base = len(scenario.validators), scenario.consensus, _market_base()
+    # Estimate the messages for resent requests, and those for 100 blocks.
     resent = MARKET_CLIENTS * n * scenario.duration // (2 * consensus.request_timeout)
     if max(resent, 3 * n * n * 100) > MAX_MESSAGES:
         return scenario
-    own, known = scenario.genesis, {party.id for party in base.genesis.parties}
-    parties = (party for party in own.parties if party.id not in {*known, "sbp"})
+    generated, market_party_ids = scenario.genesis, {party.id for party in base.genesis.parties}
+    parties = (party for party in generated.parties if party.id not in {*market_party_ids, "sbp"})
     genesis = replace(
         base.genesis,
         parties=(*base.genesis.parties, *parties),
-        accounts=(*base.genesis.accounts, *own.accounts),
-        crowds=own.crowds,
+        accounts=(*base.genesis.accounts, *generated.accounts),
+        crowds=generated.crowds,
     )
     start = 1 + stream.below(_busy_us(scenario) // 2)
     day = spread(stream, 20 * MILLISECOND_US, (_busy_us(scenario) - start) // MARKET_DAYS)
@@ -146,6 +156,7 @@ def _attack(stream: Stream, scenario: Scenario) -> Scenario:
     """Add a malicious client whose attack has 2 to 64 steps."""
     length_us = spread(stream, 10 * MILLISECOND_US, _busy_us(scenario))
     interval_us = max(FASTEST_US, length_us // spread(stream, 2, 64))
+    # The rate is per hour, and rounded down to a multiple of ten.
     fields: dict[str, Any] = {"node": INTRUDER, "rate": 10 * max(1, HOUR_US // interval_us // 10)}
     at_us = _moment_us(stream, scenario)
     attack = FAULTS[stream.pick(tuple(ATTACKS))](at=at_us, for_=length_us, **fields)
@@ -155,8 +166,9 @@ def _attack(stream: Stream, scenario: Scenario) -> Scenario:
 def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
     """Add up to three changes of the validator set or its keys; they may overlap."""
     n, clients = len(scenario.validators), scenario.clients
-    if clients and isinstance(clients.replies, int):  # the number suits only the first set
+    if clients and isinstance(clients.replies, int):  # a fixed count suits only the first set
         return scenario
+    # The number of changes that fit into the budget, if each takes a full window of blocks.
     affordable = MAX_MESSAGES // (3 * (n + 1) ** 2 * scenario.consensus.window)
     for _ in range(min(affordable, stream.between(1, 3))):
         kind, at_us = stream.pick(tuple(DRAWERS)), _moment_us(stream, scenario)
@@ -170,6 +182,7 @@ def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
         changed = with_licences(
             with_joiner(_with(_with_refusals(scenario), FAULTS[kind](**fields)))
         )
+        # Keep the change only if the network stays safe and live, and the scenario valid.
         usage = Usage(changed)
         if usage.safety_margin >= 0 and usage.keeps_progress and not problems(changed):
             scenario = changed

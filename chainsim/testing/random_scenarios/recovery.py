@@ -1,7 +1,9 @@
-"""Adds a permanently distant validator to a scenario, or a recovery under steady load.
+"""Adds to a generated scenario a distant validator, or one that must catch up under steady load.
 
-Neither changes the correct verdict. Every machine can carry the load, and timers are lengthened if
-they would be too short for the latency, or for sending one piece of a state transfer.
+Neither changes whether the run must be safe and live. Every machine can carry the load, and timers
+are lengthened if they would be too short for the latency, or for sending one piece of a state
+transfer. ``conduct`` tells how the scenario's protocol behaves, and ``Usage`` how much of its fault
+tolerance is used up. Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
 
 from __future__ import annotations
@@ -25,9 +27,10 @@ from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 MAX_MESSAGES: Final = 20_000
-"""About the messages that the blocks of a steady load may take."""
+"""Approximate budget of messages for the blocks of a steady load."""
 LOAD_INTERVALS: Final = 20
-"""The status intervals for which the load goes on after the return: more than the rejoin bound."""
+"""How many status intervals the load continues after the validator returns. This is longer than the
+liveness check allows for catching up."""
 
 
 def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
@@ -35,7 +38,7 @@ def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
     if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
         return scenario
     faulty = Usage(scenario).faulty
-    ids = [it.id for it in scenario.validators]
+    ids = [validator.id for validator in scenario.validators]
     node = stream.pick([id_ for id_ in ids if id_ not in faulty] or ids)
     if stream.chance(200_000):
         scenario = _distant(stream, scenario, node)
@@ -53,7 +56,7 @@ def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     return replace(
         scenario,
         consensus=replace(scenario.consensus, status_interval=status_us),
-        faults=(*scenario.faults, *(FAULTS["link"](**it) for it in fields)),
+        faults=(*scenario.faults, *(FAULTS["link"](**link) for link in fields)),
     )
 
 
@@ -63,21 +66,24 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     n, consensus = len(scenario.validators), scenario.consensus
     copies = n if conduct(scenario).relays else 1
     blocks = MAX_MESSAGES // (3 * n * n * copies)
+    # Leave the load out if it would be too short, or if the quorum can't spare a validator.
     if blocks < 4 * LOAD_INTERVALS or Usage(scenario).quorum_margin < 1:
         return scenario
     per_block = min(consensus.block_max_txs, spread(stream, 1, 4))
     block_us, piece_us = _costs_us(scenario, per_block, copies)
     status_us = max(consensus.status_interval, 4 * piece_us)
+    # Choose a block interval that the slowest machine keeps up with, and that stretches the
+    # affordable blocks over the whole load.
     period_us = max(
         consensus.block_interval, 8 * block_us, status_us * 2 * LOAD_INTERVALS // blocks
     )
     status_us = max(status_us, period_us)
-    interval = spread(stream, 1, 5)
+    checkpoint_blocks = spread(stream, 1, 5)
     consensus = replace(
         consensus,
         block_interval=period_us,
-        checkpoint_interval=interval,
-        window=2 * interval,
+        checkpoint_interval=checkpoint_blocks,
+        window=2 * checkpoint_blocks,
         status_interval=status_us,
         request_timeout=max(consensus.request_timeout, 4 * period_us, status_us),
         limits=ConsensusLimits(
@@ -85,14 +91,17 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
             pieces_per_source=spread(stream, 1, DEFAULT_LIMITS.pieces_per_source),
         ),
     )
-    stops = (it.stop for it in scenario.workload if isinstance(it, Transfers))
+    stops = (burst.stop for burst in scenario.workload if isinstance(burst, Transfers))
     start = max([SECOND_US, *stops, *map(end_us, scenario.faults)])
-    away_us = period_us * stream.between(4 * interval, blocks // 2)
+    # The validator misses at least two windows of blocks.
+    away_us = period_us * stream.between(4 * checkpoint_blocks, blocks // 2)
     stop = start + away_us + LOAD_INTERVALS * status_us
-    rate = 10 * max(1, per_block * HOUR_US // period_us // 10)
+    rate = 10 * max(1, per_block * HOUR_US // period_us // 10)  # per hour, a multiple of ten
+    # A validator that forgets its votes in a crash would count as Byzantine.
     forgets = not (conduct(scenario).remembers_votes and declared(scenario).has_disk)
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
     outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
+    # A crowd is a set of similar accounts. It makes the state to transfer large.
     count = spread(stream, 100, 20_000)
     crowd = CrowdSpec(id="branch", owner="dealer-0", count=count, balance=("100000000.00 PKR",))
     return replace(
@@ -109,12 +118,18 @@ def _costs_us(scenario: Scenario, transfers: int, copies: int) -> tuple[int, int
     """The slowest machine's times to process a block and to send one piece of a state transfer."""
     world, n = world_settings(scenario), len(scenario.validators)
     machines = [world, *map(world.machine, world.nodes)]
-    bps = min(bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps)
+    bps = min(
+        bps
+        for machine in machines
+        for bps in (machine.network.bandwidth, machine.network.downlink)
+        if bps
+    )
     payload_bits = 8 * scenario.clients.payload_bytes if scenario.clients else 0
     messages = n * copies * (2 + transfers)
     cpu_us = max(
-        messages * max(it.cpu.sign, it.cpu.verify) + transfers * it.cpu.execute for it in machines
+        messages * max(machine.cpu.sign, machine.cpu.verify) + transfers * machine.cpu.execute
+        for machine in machines
     )
     link_us = messages * (2 * MESSAGE_BITS + payload_bits) * SECOND_US // bps
-    disk_us = max(it.disk.fsync for it in machines)
+    disk_us = max(machine.disk.fsync for machine in machines)
     return cpu_us + link_us + disk_us, 8 * DEFAULT_LIMITS.piece_bytes * SECOND_US // bps

@@ -1,4 +1,8 @@
-"""Collects executed chains, final requests and receipt codes from the trace."""
+"""Collects what has happened in a test's simulated cluster, so that the test can ask about it.
+
+The simulation emits a *trace* of records. From it, ``History`` derives each validator's chain, the
+results that clients accepted, and the ledger's code (such as ``OK``) for each request.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +19,7 @@ from scenarios.values.client_ids import party_of
 Name = tuple[bytes, str, int]
 """Identifies a request: (operation, party, request number)."""
 _FOLLOWED: Final = frozenset((Executed, Installed, FinalRecord, NodeChanged))
+"""The records that change chains or results. ``Installed`` means that a snapshot was adopted."""
 
 
 class History:
@@ -26,8 +31,10 @@ class History:
         self.final: Final[list[tuple[str, int]]] = []
         """The party and number of each request whose result its client has accepted, in order."""
         self.replayed: Final[list[Reached]] = []
-        """The records that only repeat, from a validator's disk, what it reached before a crash."""
+        """The milestones, such as "committed", that a restarted validator only repeats from
+        disk."""
         self.codes: Final[dict[Name, str]] = {}
+        """The code of each executed request's receipt."""
         self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}
         """The results, by client and request number."""
         self.payments: Final[dict[tuple[str, int], str]] = {}
@@ -38,6 +45,7 @@ class History:
         self._blocks: Final[dict[Digest, Block]] = {}
         """The blocks that any validator executed, by the hash of their header."""
         self._tips: Final[dict[NodeId, Digest]] = {}
+        """The hash of each validator's latest block."""
         self._restarted: Final[set[NodeId]] = set()
         """The validators that have added nothing to their chain since a restart."""
         self._operations: Final[dict[tuple[str, int], bytes]] = {}
@@ -80,7 +88,10 @@ class History:
 
     def ancestry(self, node: NodeId, above: Sequence = 0, live_tip: Digest = b"") -> list[Block]:
         """The blocks after height ``above`` that lead to a validator's state, including those that
-        a snapshot replaced. Following the hashes keeps the branches of a fork apart."""
+        a snapshot replaced. Following the hashes keeps the branches of a fork apart.
+
+        ``live_tip`` is the hash of the running validator's latest block, if the caller knows it.
+        """
         blocks = []
         block = self._blocks.get(self._tips.get(node, b""))
         if node in self._restarted:

@@ -1,4 +1,8 @@
-"""Messages as rows, whose fields have the names of the filters of ``Cluster.drop``."""
+"""Lists the messages of a simulated cluster as rows, for tests to inspect.
+
+A row's fields have the same names as the filters of ``Cluster.drop``, with which tests drop
+messages.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from chainsim.trace.records import MessageMoved, Record
 from consensus.messages import Message
 
 _OWN_REFERENCES: Final = 2
-"""The references to a list that no test has kept: the table's, and that of ``getrefcount``."""
+"""The reference count of a list that no test has kept: the table and ``getrefcount`` hold it."""
 _CHANGING_METHODS: Final = (
     *("append", "extend", "insert", "pop", "remove", "clear", "sort", "reverse"),
     *("__setitem__", "__delitem__", "__iadd__", "__imul__"),
@@ -48,6 +52,8 @@ class _Rows(list[MessageRow]):
 
 
 def _noting_change(method: Callable[..., object]) -> Callable[..., object]:
+    """Wraps a method of ``list`` so that calling it sets ``is_changed``."""
+
     def change(rows: _Rows, *arguments: object, **options: object) -> object:
         rows.is_changed = True
         return method(rows, *arguments, **options)
@@ -62,9 +68,9 @@ for _name in _CHANGING_METHODS:
 class MessageTable:
     """The messages of a growing trace in the order of sending, each with its fate so far.
 
-    A condition may read them after every event, so a reading must cost no more than the new rows.
-    Yet each reading is the test's own list. So the list is reused unless the test has kept or
-    changed it.
+    A test's wait condition may call ``rows`` after every event, so a call must cost no more than
+    the new rows. Yet each result must behave like a fresh list. The table therefore returns the
+    same list again, unless the test has kept or changed it.
     """
 
     def __init__(self, records: list[Record]) -> None:
@@ -74,7 +80,7 @@ class MessageTable:
     def _forget_rows(self) -> None:
         self._rows = _Rows()
         self._positions: dict[int, int] = {}
-        """The row of each flight."""
+        """The index of the row for each flight, the id of one message's trip over a link."""
         self._records_read = 0
 
     def rows(self) -> list[MessageRow]:
@@ -82,6 +88,7 @@ class MessageTable:
         if self._rows.is_changed:
             self._forget_rows()
         elif sys.getrefcount(self._rows) > _OWN_REFERENCES:
+            # The test still holds the last result, which must not grow behind its back.
             self._rows = _Rows(self._rows)
         for record in self._records[self._records_read :]:
             if isinstance(record, MessageMoved):

@@ -1,4 +1,9 @@
-"""Tells the milestones that a restart replays from the disk from those that are new."""
+"""Distinguishes the milestones that a restart replays from disk from those that are new.
+
+A *milestone* is a step of the protocol, such as "committed block 7"; ``Reached`` is its record in
+the trace. A booting validator announces old milestones again, which a test must not take for
+progress.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ def is_replayed(
     step = _step(record)
     if not any(_step(milestone) == step for milestone in boot_milestones):
         return False
+    # Search backwards for the same milestone, and note whether a boot lies in between.
     is_before_boot = False
     for other in reversed(earlier):
         if other.node != record.node:

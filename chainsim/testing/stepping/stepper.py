@@ -1,7 +1,8 @@
-"""Runs a cluster's simulation in steps that a saved scenario can reproduce.
+"""Runs a test cluster's simulation in steps that a saved scenario can reproduce.
 
-A step ends only after the last event of a microsecond, as a scenario does. A change that a running
-simulation can't take is made by replaying the run.
+The ``Recording`` holds the scenario, with all that the test has added to it: requests, faults and
+*verbs* (actions such as ``pay``). A step ends only after the last event of a microsecond, as a
+scenario does. If the running simulation can't take a change, it is rebuilt and replayed.
 """
 
 from __future__ import annotations
@@ -65,10 +66,14 @@ class Stepper:
         self.now_us = world.now_us
 
     def rebuild(self, *, changes_past: bool = False) -> None:
-        """Rebuild the simulation after its future faults have changed, and replay it up to now."""
+        """Rebuild the simulation after its future faults have changed, and replay it up to now.
+
+        Unless ``changes_past`` is set, the replay must give the same digest (hash of the trace).
+        """
         before = self.simulation.recorder.digest()
         clients = self.simulation.clients, self.simulation.world.joined
-        # A new fault makes the replay simulate the round that is being held back.
+        # The simulator skips rounds of empty blocks while idle. With a new fault, the replay
+        # simulates the round that is being skipped, so its trace may differ.
         holds_round = self.simulation.world.skipper.empty_blocks.is_running
         self.simulation.release_child()
         self._build()
@@ -82,14 +87,14 @@ class Stepper:
         )
 
     def last_ticket(self, party: str) -> Ticket:
-        """The ticket of the transaction that the test has just sent for ``party``."""
+        """The ticket (client, serial number) of the transaction just sent for ``party``."""
         simulation = self.simulation
         client = simulation.nodes.client_of(party)
-        own_workloads = range(len(self.recording.base.workload), len(simulation.scenario.workload))
+        added_by_test = range(len(self.recording.base.workload), len(simulation.scenario.workload))
         # The scenario's own steps may have followed it within the same microsecond.
         for number in range(simulation.measurement.log.tickets[client], 0, -1):
             row = simulation.measurement.log.rows.get((client, number))
-            if row and (row.step is None or simulation.plan[row.step].workload in own_workloads):
+            if row and (row.step is None or simulation.plan[row.step].workload in added_by_test):
                 return client, number
         return client, 0  # the run had ended, and sent nothing
 
@@ -141,6 +146,7 @@ class Stepper:
 
     def _after_event(self, observers: Sequence[Callable[[int], bool]]) -> None:
         scheduler = self.simulation.world.scheduler
+        # The next entry is (time, phase, ...). The nodes boot in the phase ``FAULT`` of time 0.
         if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
             return
         for ends_step in observers:

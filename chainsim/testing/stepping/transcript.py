@@ -1,4 +1,8 @@
-"""Formats a trace as text, one line per record, like etcd-io/raft's interaction tests."""
+"""Formats the trace of a simulation as text, one line per record, for tests to print or compare.
+
+The style follows etcd-io/raft's interaction tests. A line has the time in microseconds, the node
+and the event, such as ``delivered prepare(0,1) from v2``, where (0,1) is (view, sequence).
+"""
 
 from __future__ import annotations
 
@@ -39,7 +43,7 @@ def shown(record: Record) -> bool:
     """Whether a transcript has a line for a record."""
     match record:
         case Signed():
-            return False  # the delivery is shown
+            return False  # the signed message is shown when it is delivered
         case MessageMoved(what=what, type=kind):
             return what != "sent" and kind != "status"
         case TimerExpired(key=key):
@@ -53,8 +57,8 @@ def line_of(record: Record) -> str:
     match record:
         case MessageMoved(what=what, type=kind, peer=peer, view=view, sequence=sequence):
             cause = f": {record.cause}" if record.cause else ""
-            line = "from" if what == "delivered" else "to"
-            return f"{what} {kind}({view},{sequence}) {line} {peer}{cause}"
+            direction = "from" if what == "delivered" else "to"
+            return f"{what} {kind}({view},{sequence}) {direction} {peer}{cause}"
         case Reached(event=event, view=view, sequence=sequence, cause=cause):
             return f"{event} ({view},{sequence}){': ' + cause if cause else ''}"
         case Executed(sequence=sequence, transactions=count, replayed=replayed):
@@ -63,6 +67,7 @@ def line_of(record: Record) -> str:
             return f"took over the state at {sequence}{' from disk' if replayed else ''}"
         case Final(number=number, code=code, latency_us=latency_us):
             return f"request {number} is final: {code} after {seconds(latency_us)}"
+        # ``Proven``: a light observer, which holds no ledger, has verified a proof.
         case Proven(what="blocks", sequence=sequence, amounts=(count, skipped)):
             missing = f", {skipped} skipped" if skipped else ""
             return f"believes block {sequence}, {count} headers{missing}"

@@ -1,4 +1,9 @@
-"""The fixture ``network``: trio's clock for a test, which also opens the test's networks."""
+"""The pytest fixture ``network``: a clock for trio that shows the time of a simulated network.
+
+A test writes ``async with network() as net``. Whenever all its tasks wait, the simulation advances,
+so ``trio.sleep(60)`` takes no real time. Real work, such as a thread, *holds* the clock still until
+it is done. A *stall* is a request that has long had no result (see ``stalls``).
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ ROUNDING_S: Final = 0.5e-6
 BUSY_READINGS: Final = 300_000
 """Trio reads the clock in each turn. After this many turns without a wait, a task is spinning."""
 DEADLOCK_S: Final = 0.5
-"""The real time in which a thread that is older than the fixture can still end a deadlock."""
+"""Real seconds to wait before reporting a deadlock; an unknown thread may still end it."""
 NOTICE_S: Final = 10.0
 """The real time after which a held clock or a stall is explained. It never changes a result."""
 _NO_AWAIT: Final = "a party's call was never awaited, so it did nothing: write `await bob.pay(…)`"
@@ -54,6 +59,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
     """Shows the time of the open network. Without one, it jumps to each deadline."""
 
     def __init__(self, make: Callable[..., Network], notify: Callable[[str], None] = print) -> None:
+        """``make`` builds a network, and ``notify`` shows a notice to the user."""
         require_private_names()  # an error inside the clock would be an internal error of trio
         self._make: Final = make
         self._notify: Final = notify
@@ -61,12 +67,18 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         self._held_at_s = self._notice_s = math.inf
         """The simulated time of the last hold, and the real time at which to explain it."""
         self._may_advance = False
+        """Whether the simulation runs after trio's current wait for I/O."""
         self._idle = trio.Event()
+        """Set when all tasks wait, to wake the task that advances the simulation."""
         self._network: Network | None = None
         self._driving = trio.CancelScope()
+        """The scope of the task that advances the simulation."""
         self._opened_s = self._now_s = 0.0
+        """This clock's time when the network was opened, and its current time."""
         self._is_due = False
+        """Whether a deadline has just been reached."""
         self._readings = 0
+        """How often the clock was read since all tasks last waited."""
 
     def start_clock(self) -> None:
         self._threads = DefaultThreads()
@@ -76,6 +88,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
             self._now_s = max(self._now_s, self._opened_s + self._network.now_us / 1e6)
             self._readings += 1
             if self._readings == BUSY_READINGS:
+                # A task is spinning. The cancellation makes ``_drive`` report that.
                 trio.lowlevel.current_trio_token().run_sync_soon(self._driving.cancel)
         if self._is_due:  # this reading is trio's own, with which it finds the expired deadlines
             self._is_due = False
@@ -98,6 +111,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
                 return DEADLOCK_S
             if self._may_advance:
                 return 0
+        # The deadline has come, or no network is open: jump straight to the deadline.
         self._now_s = max(self._now_s, deadline)
         self._is_due = True
         return 0
@@ -109,6 +123,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         self._may_advance = False
 
     def _hold(self, needs_time: bool) -> _Hold | None:
+        """The reason to keep time still, if any. ``needs_time``: a task awaits time or a result."""
         if self._threads.are_working():
             return _Hold.DEFAULT_THREAD
         if has_idle_waiters():
@@ -171,6 +186,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         network.finish()
 
     async def _drive(self, network: Network) -> None:
+        """The background task that advances the simulation while the network is open."""
         trio.lowlevel.add_instrument(self)
         try:
             with self._driving:

@@ -1,4 +1,8 @@
-"""A cluster whose parties are awaited by a test's own trio tasks."""
+"""A simulated cluster for async tests, whose trio tasks await the requests of its parties.
+
+A *party* is an institution that sends transactions, and a *verb* is one of its actions, as in
+``await net.party("bank-a").pay(...)``. ``TaskDriver`` advances the simulation while the tasks wait.
+"""
 
 from __future__ import annotations
 
@@ -46,10 +50,12 @@ class Network(Cluster):
         base, world = self._recording.base, self._simulation.world
 
         def is_played() -> bool:
+            # Nothing that the scenario itself planned, whether request or fault, is still to come.
             return not (world.submissions_ahead or (base.faults and world.faults.is_pending()))
 
         if (base.workload or base.faults) and not is_played():
             self._run(max(self.now_us, base.duration), stop=is_played)
+        # The world is settled once no request is open.
         if not world.settled():
             self._run(self.now_us + SETTLING_US, stop=world.settled)
         if world.settled():
@@ -110,6 +116,7 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
         return self._read(lambda: self._session.statement(after, account))
 
     async def _results(self, sent: Sequence[Pending]) -> list[Result]:
+        """Waits for each request in turn, until one times out, and returns all results so far."""
         for pending in sent:
             limit_s = math.inf
             if self._timeout_us is not None:

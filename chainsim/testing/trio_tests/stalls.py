@@ -1,7 +1,8 @@
-"""Decides when no task of an async test will repair a stalled request.
+"""Decides when an async test should fail because none of its tasks will repair a stalled request.
 
-A task that sleeps may be about to heal the network, or may loop for ever. Only counting tells them
-apart. Each task has its own count, so that a fast loop can't use up the allowance of a slow repair.
+A request has *stalled* if it has had no result for a long simulated time. A task that sleeps may be
+about to heal the network, or may loop for ever. Only counting its wake-ups tells the two apart.
+Each task has its own count, so that a fast loop can't use up the allowance of a slow repair.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from trio.lowlevel import Task
 STALL_WAKE_UPS: Final = 2_000
 """A task that wakes more often during one stall is taken for an endless loop."""
 STALL_RETRIES: Final = 20
-"""The limit on a task's stalled calls that time out, which cost far more than other wake-ups."""
+"""A task is also taken for an endless loop if more of its calls time out during one stall. The
+limit is lower, because such a retry costs far more to simulate than a wake-up."""
 
 
 @dataclass
@@ -35,8 +37,10 @@ class Stall:
 
     began_us: int
     reads: int = 0
+    """The number of the test's queries, such as for a balance, during the stall."""
     _counts: dict[Task, TaskCount] = field(default_factory=dict)
     _end_us: int | None = None
+    """The time after which the stall is endless; None while some task is not taken for a loop."""
 
     def count(self, task: Task) -> TaskCount:
         if task not in self._counts:
@@ -44,7 +48,7 @@ class Stall:
         return self._counts[task]
 
     def _inherit(self, name: str) -> TaskCount:
-        """A loop may start a task for each turn, so a task continues an ended one of its name."""
+        """Takes over the count of an ended task of this name, as a loop may start one per turn."""
         for task in self._counts:
             nursery = task.parent_nursery
             if task.name == name and nursery and task not in nursery.child_tasks:

@@ -3,8 +3,9 @@
 Tasks take no virtual time. When all of them wait, the simulation runs up to trio's next deadline or
 a client's next result. docs/reference/harness.md states the rules.
 
-Besides a stall (see ``stalls``), a test fails after ``IDLE_WAKE_UPS`` wake-ups without a result, in
-a deadlock, or when a task spins, as in a loop of ``trio.sleep(0)``.
+A party's request has *stalled* if it has had no result for ``STALL_US``. The test fails if no task
+will repair a stall (see ``stalls``), after ``IDLE_WAKE_UPS`` wake-ups without a result, in a
+deadlock, or when a task spins, as in a loop of ``trio.sleep(0)``.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ STALL_US: Final = 300_000_000
 STALL_READS: Final = 2_000
 """A stall that no call awaits fails only after this many reads, which show that the test polls."""
 READS_PER_SEARCH: Final = 100
-"""The search for a request that the test may be polling reads the whole log, so it is rare."""
+"""Number of reads between searches for an open request that the test may be polling. Each search
+goes through the whole log of requests."""
 IDLE_WAKE_UPS: Final = 100_000
 """The number of wake-ups without a result after which the tasks are taken for an endless loop."""
 
@@ -46,7 +48,7 @@ class _Call(NamedTuple):
 
 
 class TaskDriver:
-    """The calls that wait for one cluster."""
+    """Keeps the calls that wait for one cluster, and runs the cluster until one can go on."""
 
     def __init__(self, cluster: Controls) -> None:
         self._cluster: Final = cluster
@@ -58,6 +60,7 @@ class TaskDriver:
         """Each party's awaited requests, even cancelled ones, from its oldest open one on."""
         self._reads = 0
         self._polled: RequestRow | None = None
+        """An open request that the test may be polling with reads, instead of awaiting it."""
         self.stalls: Final[dict[str, Stall]] = {}
         """The current stalls, by party."""
         self._answered_us: Final[dict[str, int]] = {}
@@ -74,7 +77,7 @@ class TaskDriver:
         return self._cluster.stepper.now_us
 
     def tracked(self, call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
-        """Remembers a call until it is awaited. Python alone would let the test pass."""
+        """Remembers a call until it is awaited, so that a forgotten ``await`` fails the test."""
 
         async def party_call() -> T:
             del self._unawaited[call]
@@ -118,6 +121,7 @@ class TaskDriver:
         if self._idle_wake_ups > IDLE_WAKE_UPS:
             what = f"the tasks woke {IDLE_WAKE_UPS:,} times without a result, and didn't end"
             raise self._cluster.not_reached(what, self.now_us)
+        # Run up to trio's next deadline or, without one, until all calls have stalled.
         left_s = trio.lowlevel.current_statistics().seconds_to_next_deadline
         calls = self._waiting.values()
         if left_s < math.inf:
@@ -165,9 +169,11 @@ class TaskDriver:
         running, calls = list(timers()), self._waiting.values()
         ended = [timer for timer in running if timer.left_us == 0]
         woken = {timer.task for timer in ended} | {call.task for call in calls if call.pending.done}
+        # A task retries if a time-out ends now, and that time-out surrounds a stalled call.
         stalled = {call.task for call in calls if call.party in self.stalls}
         time_outs = {timer.scope for timer in ended if timer.task in stalled}
         retrying = {timer.task for timer in ended if timer.scope in time_outs}
+        # The active tasks are those that can still wake, and so might repair the network.
         active = [timer.task for timer in running]
         for call in calls:
             if self.now_us < self._stall_us(call.party, call.pending.due_us):
@@ -179,8 +185,10 @@ class TaskDriver:
                     stall.count(task).wake_ups += 1
                 if task in retrying:
                     stall.count(task).retries += 1
-            is_needed = stall.reads > STALL_READS or any(call.party == party for call in calls)
-            if stall.is_endless(active, self.now_us, longest_us) and is_needed:
+            is_awaited_or_polled = stall.reads > STALL_READS or any(
+                call.party == party for call in calls
+            )
+            if stall.is_endless(active, self.now_us, longest_us) and is_awaited_or_polled:
                 self._fail(party)
                 return
 
@@ -193,7 +201,7 @@ class TaskDriver:
 
     def diagnosis(self, party: str, request: str = "") -> Exception:
         """The error for a party whose request has stalled."""
-        waited_us = round(self.now_us - self._open_since_us()[party], -6)
+        waited_us = round(self.now_us - self._open_since_us()[party], -6)  # to whole seconds
         request = request or f"a request of {party}"
         error = self._cluster.not_reached(f"{request} wasn't final", waited_us)
         error.add_note(
@@ -215,8 +223,8 @@ class TaskDriver:
         times_us = [since_us, self._answered_us.get(party, 0)]
         for fault in self._cluster.stepper.recording.faults:
             times_us.append(fault.until or (fault.at or 0) + (fault.length_us() or 0))
-        patience_us = self._cluster.stepper.simulation.world.settings.patience_us
-        return max(times_us) + max(STALL_US, 10 * patience_us)  # for networks with long time-outs
+        timeout_us = self._cluster.stepper.simulation.world.settings.patience_us
+        return max(times_us) + max(STALL_US, 10 * timeout_us)  # for networks with long time-outs
 
     def discard_unawaited(self) -> bool:
         """Closes the calls that were never awaited, and returns whether there were any."""

@@ -1,5 +1,8 @@
 """Finds out whether the threads of trio's default limiter work, or wait for trio.
 
+The simulated clock of an async test stands still while such a thread works. It must move on while
+the thread waits in ``from_thread.run``, because that call may need simulated time.
+
 Trio documents that ``to_thread.run_sync`` calls its limiter's
 ``acquire_on_behalf_of``, and that ``from_thread.run`` runs its function in a copy of the thread's
 context, either in the task that started the thread or in a system task. Each thread is judged on
@@ -42,6 +45,7 @@ class DefaultThreads:
         return not waiting.issuperset(borrowers)
 
     def _is_being_served(self, call: ThreadCall) -> bool:
+        """Whether a trio task is running the function that a thread passed to ``from_thread``."""
         if call.has_system_task:
             return True
         if call.borrower not in self._hosts:  # the thread has another limiter
@@ -49,4 +53,5 @@ class DefaultThreads:
         if call.is_abandoned:  # its task has gone on, and may be serving a later thread
             return False
         task, own_context = self._hosts[call.borrower]
+        # While the task serves the call, it runs in a copy of the thread's context.
         return task.context is not own_context

@@ -1,4 +1,8 @@
-"""Seeds trio's scheduler, and reads its state. No other module uses trio's private names."""
+"""Seeds trio's scheduler so that async tests repeat exactly, and reads trio's internal state.
+
+The simulated clock needs to know which timers run, and which threads wait for trio. Trio has no
+public interface for either, so all uses of its private names are gathered in this module.
+"""
 
 # ruff: noqa: SLF001
 
@@ -58,6 +62,7 @@ class ThreadCall(NamedTuple):
     borrower: object
     """The object that borrows the limiter's token for the thread."""
     is_abandoned: bool
+    """Whether the task that started the thread was cancelled, and no longer waits for it."""
     has_system_task: bool
     """Whether a system task is serving the call."""
 
@@ -99,6 +104,7 @@ def _variables_in(module: str) -> set[str]:
 
 
 def _tasks(task: Any) -> Iterator[Any]:
+    """Yields a task and its descendants, with siblings in the order of their creation."""
     yield task
     for nursery in task.child_nurseries:
         for child in sorted(nursery.child_tasks, key=lambda child: child._counter):
@@ -129,10 +135,12 @@ def thread_calls() -> Iterator[ThreadCall]:
     no such link, because any task or thread may copy, change or replace its context.
     """
     root: Any = trio.lowlevel.current_root_task()
+    # Each system task that serves a thread runs a method of that thread's message to trio.
     served = []
     for nursery in root.child_nurseries:
         for task in nursery.child_tasks:
             served.append(inspect.getcoroutinelocals(task.coro).get("self"))
+    # A thread is inside ``from_thread`` if the frames of trio on its stack have these variables.
     for top in sys._current_frames().values():
         variables: dict[str, Any] = {}
         for frame, _ in traceback.walk_stack(top):
@@ -143,7 +151,7 @@ def thread_calls() -> Iterator[ThreadCall]:
             yield ThreadCall(
                 borrower=_closure(report)["placeholder"],
                 is_abandoned=variables["task_register"][0] is None,
-                has_system_task=any(each is variables["message_to_trio"] for each in served),
+                has_system_task=any(message is variables["message_to_trio"] for message in served),
             )
 
 
@@ -153,7 +161,7 @@ def _closure(function: Any) -> Mapping[str, Any]:
 
 @contextmanager
 def seeded_scheduler(seed: int) -> Iterator[None]:
-    """Sets the two names that pytest-trio also sets for Hypothesis, and restores them."""
+    """Makes trio's order of tasks depend only on ``seed``, as pytest-trio does for Hypothesis."""
     require_private_names()
     run: Any = sys.modules[_RUN]
     was_allowed, state = run._ALLOW_DETERMINISTIC_SCHEDULING, run._r.getstate()
