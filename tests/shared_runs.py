@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from chainsim.runs import build
-from chainsim.simulation.swaps import code_is_unpatched
+from chainsim.simulation.patching import code_is_unpatched
 from scenarios.schema import Scenario
 
 _BASELINES: deque[tuple[Scenario, Any]] = deque(maxlen=32)

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.folder_writing.recorded import run_recorded
-from chainsim.simulation.swaps import code_is_unpatched
+from chainsim.simulation.patching import code_is_unpatched
 from scenarios.loader import load
 
 ShippedRun = Callable[[str], RunSummary]

@@ -244,7 +244,7 @@ class Run(Outcome):
     def check(self, *names: str) -> None:
         """Raises ``AssertionError`` unless ``ok``, or else unless the given checks, groups of
         checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
-        from chainsim.results.judging.named import (
+        from chainsim.results.judging.named_checks import (
             named_complaints,
             warn_if_missed,
             warn_if_unjudged,

@@ -21,7 +21,7 @@ from chainsim.api.varying import rank_cells
 from chainsim.explore.sweep.executors import OnFallback
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
-from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import unchecked_runs
 from chainsim.studies.stress.findings.wording import wordings
@@ -195,7 +195,7 @@ class StressTest(Variation):
         self.notes: Final = tuple(notes)
         """The sentences on how the test was run, which the command prints before its findings."""
         first = wordings(analysis)[0]
-        verdicts = [verdict for verdict, _ in opening.verdicts(self.findings, first.money)]
+        verdicts = [verdict for verdict, _ in preamble.verdicts(self.findings, first.money)]
         self.verdict = " ".join((*(verdicts or [first.title()]), *job.gaps))
         if gap := unchecked_runs(analysis.ranking):
             self.verdict += f" {gap}"

@@ -15,8 +15,8 @@ import msgspec
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import excluded_in, excluded_kinds, named_anyway
 from chainsim.explore.generate.environment import size_problem
-from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import RARE
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import FaultModel, behaviours_of, model_of
 from chainsim.explore.generate.strategies.attacks import NO_ATTACKS, Attacks
 from chainsim.explore.generate.strategies.censorship import plans_authority_orders
@@ -28,7 +28,7 @@ from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
-from chainsim.runs.users_code.variants import lost_checks_note
+from chainsim.runs.users_code.lost_checks import lost_checks_note
 from chainsim.studies.stress.outages.variants import require_figure
 from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError

@@ -18,9 +18,9 @@ from chainsim.benchmark import (
     day_log,
     market_view,
     network,
-    others,
     replicas,
     retail,
+    sweeps_and_commands,
     ten_years,
 )
 from chainsim.benchmark.measure import Work
@@ -72,23 +72,26 @@ def _decisions() -> Entries:
 
 def _seeds() -> Entries:
     """Yields the rows that time the search for failures, which makes a run for each seed."""
-    yield "explore", BenchEntry("exploring, 4 validators, one seed", partial(others.exploring, 64))
+    yield (
+        "explore",
+        BenchEntry("exploring, 4 validators, one seed", partial(sweeps_and_commands.exploring, 64)),
+    )
     about = "the same as a whole command"
-    yield "explore-command", BenchEntry(about, partial(others.exploring_command, 64))
+    yield "explore-command", BenchEntry(about, partial(sweeps_and_commands.exploring_command, 64))
     about = "the same seeds with etcd's raft, both processes counted; needs make build/etcd-raft"
-    work = partial(others.exploring_etcd, 64)
+    work = partial(sweeps_and_commands.exploring_etcd, 64)
     yield "explore-etcd", BenchEntry(about, work, long=True, needs_name=True)
     about = "a transaction of explore-money on a ledger alone, with all money checks"
-    yield "explore-ledger", BenchEntry(about, partial(others.exploring_ledger, 64))
+    yield "explore-ledger", BenchEntry(about, partial(sweeps_and_commands.exploring_ledger, 64))
     about = "a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions"
-    yield "twins", BenchEntry(about, partial(others.twins, 192))
+    yield "twins", BenchEntry(about, partial(sweeps_and_commands.twins, 192))
 
 
 def _transactions() -> Entries:
     for accounts in (1_000, 10_000, MILLION):
         for suffix, hashing in (("", "on"), ("-unhashed", "off")):
             about = f"one ledger alone, {accounts:,} accounts, state hashing {hashing}"
-            work = partial(others.ledger_alone, accounts, hashing=hashing == "on")
+            work = partial(sweeps_and_commands.ledger_alone, accounts, hashing=hashing == "on")
             yield f"ledger-{accounts}{suffix}", BenchEntry(about, work, long=accounts == MILLION)
     work = partial(network.one_run, partial(loader.load, "sovereign-day"))
     yield "sovereign-day", BenchEntry("the flagship scenario", work, long=True)
@@ -147,19 +150,19 @@ def _overheads() -> Entries:
         about = f"a frame of the market view of national-day, from {hour}:00"
         yield f"frame-{name}", BenchEntry(about, partial(market_view.frames, hour), long=True)
     for name, command in (("help", "--help"), ("quick", "run quick")):
-        work = partial(others.start_up, *command.split())
+        work = partial(sweeps_and_commands.start_up, *command.split())
         yield f"start-{name}", BenchEntry(f"chainsim {command}, all included", work)
-    work = partial(others.start_up, "run", "sovereign-day")
+    work = partial(sweeps_and_commands.start_up, "run", "sovereign-day")
     yield (
         "start-sovereign-day",
         BenchEntry("chainsim run sovereign-day, all included", work, long=True),
     )
     about = "chainsim show on a run of national-day, all included"
-    yield "show", BenchEntry(about, others.browsing, long=True)
+    yield "show", BenchEntry(about, sweeps_and_commands.browsing, long=True)
     about = "one of 1,000 payments that an async test awaits, beside its script and an idle hour"
     yield "awaited", BenchEntry(about, partial(awaited.payments, 1_000), long=True)
     about = "the stress test of sovereign-week: 180 runs in one process, all included"
-    yield "stress-test", BenchEntry(about, others.stress_test, long=True)
+    yield "stress-test", BenchEntry(about, sweeps_and_commands.stress_test, long=True)
 
 
 ENTRIES: Final = dict(

@@ -10,8 +10,8 @@ from contextlib import nullcontext
 from datetime import date
 from typing import Final
 
+from chainsim.simulation.patching import swapped
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.swaps import swapped
 from chainsim.support import wall_clock
 from consensus.messages import Batch, Request
 from nodes.ledger.execution import Ledger

@@ -37,9 +37,9 @@ from chainsim.runs.assembly.setup import MakeWorld, Setup
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.users_code.digest_guard import DigestGuard
+from chainsim.simulation.patching import code_is_unpatched
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
-from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder

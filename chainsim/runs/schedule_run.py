@@ -27,7 +27,7 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.users_protocols.external.session import SEEMS_DISKLESS
-from chainsim.users_protocols.protocol_run.account import Teller
+from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.notation import Notation
 from chainsim.users_protocols.protocol_run.run import run_steps
 from chainsim.users_protocols.protocol_run.tracing import trace

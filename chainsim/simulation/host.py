@@ -15,8 +15,8 @@ from typing import ClassVar, Final
 from chainsim.simulation.devices.clock import Clock
 from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.environment import Environment
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.inbox import Inbox
-from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
 from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User

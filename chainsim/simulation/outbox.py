@@ -14,7 +14,7 @@ from typing import Any, Final
 import nodes.host
 from chainsim.simulation.devices.slowdown import finish_us
 from chainsim.simulation.environment import STEPPED, Environment
-from chainsim.simulation.place import HostBase
+from chainsim.simulation.host_base import HostBase
 from chainsim.simulation.scheduler import DISK
 from chainsim.trace.records import Claimed, Persisted, Sent, Withheld
 from consensus import effects as do

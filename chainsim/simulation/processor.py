@@ -26,8 +26,8 @@ from chainsim.simulation.devices.cores import Cores
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
 from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.simulation.environment import Environment
+from chainsim.simulation.host_base import HostBase, NodeSpec
 from chainsim.simulation.outbox import Outbox
-from chainsim.simulation.place import HostBase, NodeSpec
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
 from chainsim.simulation.timers import Timers
 from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent

@@ -6,7 +6,7 @@ from typing import Final
 
 import nodes.host
 from chainsim.simulation.devices.clock import RIGHT, Clock
-from chainsim.simulation.place import HostBase
+from chainsim.simulation.host_base import HostBase
 from chainsim.simulation.scheduler import TIMER, Action
 from consensus.effects import TimerKey
 

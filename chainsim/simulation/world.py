@@ -33,10 +33,10 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.draws import Draws
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.network.datagrams import Network
-from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.skipping import Skipper

@@ -17,7 +17,7 @@ from chainsim.checks.base import moment
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
-from chainsim.results.judging.named import (
+from chainsim.results.judging.named_checks import (
     named_complaints,
     unmet_limits,
     warn_if_missed,

@@ -26,7 +26,7 @@ from hypothesis import strategies as st
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.faults.byzantine import draw_hostile
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
+from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
 from chainsim.testing.arguments.transactions import ASSET, Order
 from chainsim.testing.default_scenario import ProtocolFactory, protocol_name

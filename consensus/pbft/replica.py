@@ -33,11 +33,11 @@ from consensus.pbft.catch_up import CatchUp
 from consensus.pbft.core import Core
 from consensus.pbft.current_view import CurrentView
 from consensus.pbft.declaration import PBFT
-from consensus.pbft.inside import inside
 from consensus.pbft.log import LogReader
 from consensus.pbft.normal_case import HELD, NormalCase
 from consensus.pbft.proposing import BATCH, PACE, Proposer
 from consensus.pbft.recovery import boot
+from consensus.pbft.state_display import inside
 from consensus.pbft.tally import Tally
 from consensus.pbft.timeouts import NEW_VIEW, REQUEST, Timeouts
 from consensus.pbft.view_change import ViewChanger

@@ -9,7 +9,8 @@ To add a fault:
    draws on an idle network, because idle time is then skipped.
 2. Let ``primitives()`` return its basic actions. If none fits, add one to ``primitives``, carry it
    out in ``chainsim.simulation.faults``, and count its effects in the fault's ``Touched``.
-3. Add its generator to ``DRAWERS`` in ``chainsim.explore.generate.faults.drawing``, or a reason to
+3. Add its generator to ``DRAWERS`` in ``chainsim.explore.generate.faults.single_faults``, or a
+   reason to
    ``NO_DRAWER``. Clock faults go into ``rare_faults``, and changes of validators into
    ``reconfiguration``. A new generator changes what each seed draws.
 4. Add a row to ``DISTURBANCES`` in ``tests/simulation/faults/disturbances.py``, and an invalid

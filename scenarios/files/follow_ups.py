@@ -15,10 +15,10 @@ from itertools import combinations
 from typing import Final
 
 from scenarios.files.advice import merged
+from scenarios.files.column_questions import Samples
 from scenarios.files.formats import DateOrder, Dates, Unclear, plain_sign, written
 from scenarios.files.headerless import kind_of
 from scenarios.files.logs.zones import zone_of
-from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.quotes import BASES
 from scenarios.files.quantities.weight_units import CHOICES

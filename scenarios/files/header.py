@@ -16,11 +16,11 @@ import msgspec
 from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted, typing_hint
+from scenarios.files.column_questions import commonest, meanings_needed, possible_fields
 from scenarios.files.decoding.extent import DEEPEST_HEADER
 from scenarios.files.decoding.sheets import MAX_TEXT, Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
-from scenarios.files.meanings import commonest, meanings_needed, possible_fields
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import with_codes
 from scenarios.files.records import HARMLESS, Column

@@ -15,10 +15,10 @@ from typing import Final
 
 from scenarios.errors import quoted
 from scenarios.files import names
+from scenarios.files.column_questions import meanings_needed, possible_fields
 from scenarios.files.decoding.sheets import header_key, words
 from scenarios.files.header import Column, match
 from scenarios.files.headerless import counts_rows
-from scenarios.files.meanings import meanings_needed, possible_fields
 from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.records import HARMLESS, SECTION, Table

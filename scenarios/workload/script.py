@@ -23,6 +23,7 @@ from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
+from scenarios.workload.approvals import Approving, approved, approving_of
 from scenarios.workload.base import (
     Context,
     Definition,
@@ -40,7 +41,6 @@ from scenarios.workload.bodies import (
     stated_units,
     write_body,
 )
-from scenarios.workload.envelope import Approving, approved, approving_of
 
 ORDERINGS: Final[dict[bool | None, Ordering]] = {None: "usual", True: "round", False: "none"}
 """The ordering rule for each value of a step's ``wait``."""

@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from chainsim.simulation.devices.disk import Disk
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common.core import Core
 from consensus.effects import Broadcast, Effect, Persist
 from consensus.messages import Commit, Message

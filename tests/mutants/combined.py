@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common.replica import Replica
 from consensus.messages import Message, State
 from consensus.pbft.normal_case import NormalCase

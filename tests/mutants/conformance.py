@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common.recovery import Recovery
 from consensus.messages import Request
 from consensus.qbft.proposing import Proposer

@@ -9,7 +9,7 @@ from textwrap import dedent
 from typing import Any
 
 from chainsim.explore.mutants import Mutant
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 
 Edit = tuple[Any, str, str, str]
 """(owner, function name, original source text, mutated source text)."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus import certificates
 from consensus.accountability import evidence
 from consensus.accountability.evidence import Misbehaviour, Rules, Verdict

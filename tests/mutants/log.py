@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common.checkpoints import Checkpoints
 from consensus.events import Executed
 from consensus.messages import Checkpoint

@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.effects import Effect
 from nodes.ledger import request_execution
 from nodes.ledger.context import TxContext

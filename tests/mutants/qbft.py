@@ -8,7 +8,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import Any
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus import certificates
 from consensus.certificates import Authentic
 from consensus.messages import Certificate, Message

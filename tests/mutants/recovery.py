@@ -12,7 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus import certificates
 from consensus.common.checkpoints import Checkpoints
 from consensus.common.core import Core as SharedCore

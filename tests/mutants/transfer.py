@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes import tree_pieces
 from nodes.ledger.values.replies import ReplyTable
 from nodes.state_tree import StateTree

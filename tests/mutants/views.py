@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common.requests import Requests
 from consensus.messages import NewView, PrePrepare, Request, ViewChange
 from consensus.pbft import new_view, view_change, view_entrance

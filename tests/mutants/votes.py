@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any
 
 import consensus.types
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus import certificates
 from consensus.common.ballot import Ballot
 from consensus.encoding import canonical

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
-from chainsim.simulation.swaps import code_is_unpatched
+from chainsim.simulation.patching import code_is_unpatched
 from chainsim.support.exit_codes import ExitCode
 from chainsim.testing.random_scenarios.generator import ends_without_quorum
 from consensus.declaring.lookup import declaration_of

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger.servicing import days
 from nodes.ledger.settlement import entitlement, restraint
 from tests.properties.record_dates import walk

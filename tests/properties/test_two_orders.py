@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.context import TxContext

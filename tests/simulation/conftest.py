@@ -9,7 +9,7 @@ import pytest
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import Played, run_recorded
-from chainsim.simulation.swaps import code_is_unpatched
+from chainsim.simulation.patching import code_is_unpatched
 from scenarios import loader
 from scenarios.schema import Scenario
 from tests.simulation.shipped.library import RUN_ELSEWHERE, check_shipped_run

@@ -13,7 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import draw_faults
+from chainsim.explore.generate.faults.single_faults import draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
 from chainsim.results.history.evidence import evidence_file, judge
 from consensus.types import max_faulty, quorum_size

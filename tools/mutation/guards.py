@@ -27,8 +27,8 @@ from unittest.mock import patch
 
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
-from chainsim.explore.sweep.shares import parts_of
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.support import wall_clock
 from consensus.encoding import encode
 from nodes.ledger.execution import Ledger

@@ -23,7 +23,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse import traced
 from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import QUEUEING, Entries, id_of, references_of
-from chainsim.chain.browse.holds import holds
+from chainsim.chain.browse.held_requests import holds
 from chainsim.chain.browse.outcomes import Stage
 from chainsim.chain.browse.values import Event, Posting, ShownEntry, Transaction
 from chainsim.chain.lookup import ReceiptRow, RequestRow

@@ -25,6 +25,7 @@ from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, Ro
 from chainsim.checks.liveness.round_changes import RoundChanges
 from chainsim.checks.liveness.round_rules import RoundRules
 from chainsim.checks.liveness.rules import ChangeRules, Invariants, Rules
+from chainsim.checks.liveness.single_source_catch_up import WayBack
 from chainsim.checks.liveness.timer_rules import (
     ClientTimers,
     RoundsSettle,
@@ -32,7 +33,6 @@ from chainsim.checks.liveness.timer_rules import (
     ViewTimeouts,
 )
 from chainsim.checks.liveness.view_causes import ViewChanges
-from chainsim.checks.liveness.way_back import WayBack
 from consensus.declaration import Declaration
 
 

@@ -29,10 +29,7 @@ from chainsim.checks.money import (
     securities,
     terms,
 )
-from chainsim.checks.money.bids import auction_in, by_yield, is_valid_yield
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.entries import Auction, BookEntry
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUCTIONS,
     AuditStep,
     Delivery,
@@ -41,6 +38,9 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.bids import auction_in, by_yield, is_valid_yield
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.entries import Auction, BookEntry
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
 from scenarios.values.money import Amount

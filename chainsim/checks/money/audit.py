@@ -37,9 +37,7 @@ from chainsim.checks.money import (
     taxes,
     vaults,
 )
-from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.inherited import inherit
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUCTIONS,
     AUTHORITY,
     CONSENT,
@@ -57,6 +55,8 @@ from chainsim.checks.money.step import (
     Objection,
     Objections,
 )
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.inherited import inherit
 from chainsim.checks.money.versions import readable
 from chainsim.checks.results import ENVELOPE_CODES, is_resubmitted, label
 from chainsim.trace.records import Executed

@@ -26,9 +26,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Text
 from chainsim.checks.context import CheckContext
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.dual_control import AUTHORITIES, KeyOrigins
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUTHORITY,
     UNDECIDED,
     AuditStep,
@@ -37,6 +35,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.dual_control import AUTHORITIES, KeyOrigins
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
 from consensus.crypto import Verifier

@@ -16,9 +16,16 @@ from typing import Final
 from msgspec.structs import astuple
 
 from chainsim.checks.money import eligibility, securities, terms
+from chainsim.checks.money.audit_step import (
+    AUCTIONS,
+    CONSENT,
+    AuditStep,
+    Objection,
+    Objections,
+    Rule,
+)
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Auction, BookEntry
-from chainsim.checks.money.step import AUCTIONS, CONSENT, AuditStep, Objection, Objections, Rule
 from consensus.encoding import encode
 from nodes.ledger.transactions import AuctionOpen, Bid, BidCommit, BidReveal
 

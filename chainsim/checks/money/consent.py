@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.money import eligibility
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUTHORITY,
     CONSENT,
     AuditStep,

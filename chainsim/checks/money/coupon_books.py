@@ -18,9 +18,15 @@ from typing import Final
 from sortedcontainers import SortedDict
 
 from chainsim.checks.money import eligibility, taxes, terms
+from chainsim.checks.money.audit_step import (
+    ENTITLEMENTS,
+    AuditStep,
+    Delivery,
+    Objection,
+    Objections,
+)
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Cum, DueCoupon, Income, Orders, Security, Trade
-from chainsim.checks.money.step import ENTITLEMENTS, AuditStep, Delivery, Objection, Objections
 from nodes.ledger.transactions import ForcedTransfer
 
 RECORD_HORIZON: Final = timedelta(days=400)

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from chainsim.checks.base import Text, Words
 from chainsim.checks.context import CheckContext
-from chainsim.checks.money.step import COUPONS, AuditStep, MoneyProperty
+from chainsim.checks.money.audit_step import COUPONS, AuditStep, MoneyProperty
 from nodes.ledger.transactions import CouponPay
 
 

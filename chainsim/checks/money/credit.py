@@ -16,9 +16,7 @@ from math import floor
 from typing import Final
 
 from chainsim.checks.money import eligibility
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.entries import DebtChange
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     CONSENT,
     RESTRAINTS,
     SECURITIES,
@@ -27,6 +25,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.entries import DebtChange
 from chainsim.checks.money.terms import PAR_E4
 from nodes.ledger.transactions import CollateralSet, CreditDraw, CreditRepay
 from nodes.ledger.values.records import MAX_SUPPLY, Series

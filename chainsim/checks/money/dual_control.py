@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from chainsim.checks.money.step import AuditStep
+from chainsim.checks.money.audit_step import AuditStep
 from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
 
 AUTHORITIES: Final = ("mof", "sbp", "pvara")

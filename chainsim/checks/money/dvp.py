@@ -17,9 +17,7 @@ from typing import Final
 from chainsim.checks.base import Text
 from chainsim.checks.context import RunEnd
 from chainsim.checks.money import coupon_books, eligibility
-from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import Trade
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     CONSENT,
     DVP,
     ENTITLEMENTS,
@@ -30,6 +28,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import Trade
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Account

@@ -27,8 +27,8 @@ import msgspec
 from chainsim.checks.base import CheckResult, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money import coupon_books, terms
+from chainsim.checks.money.audit_step import AuditStep, Delivery, MoneyProperty
 from chainsim.checks.money.entries import DueCoupon, Security
-from chainsim.checks.money.step import AuditStep, Delivery, MoneyProperty
 from chainsim.support.text.quantities import plural
 from nodes.ledger.transactions import CouponPay, ForcedTransfer, OfferSettle
 from nodes.ledger.versions import RULES_V3

@@ -22,8 +22,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money import halts, holder_limits
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     ELIGIBILITY,
     RESTRAINTS,
     SECURITIES,
@@ -33,6 +32,7 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books
 from nodes.ledger.transactions import ClaimAdd, ClaimRevoke, Money
 from nodes.ledger.values.records import Account, Claim, Party, Series
 

@@ -18,9 +18,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money import coupon_books, eligibility, taxes, terms
-from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import DueCoupon, Security
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     COUPONS,
     ENTITLEMENTS,
     AuditStep,
@@ -29,6 +27,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import DueCoupon, Security
 from nodes.ledger.conventions.terms import Fixing
 from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
 from scenarios.values.money import Amount

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.checks.money.audit_step import RESTRAINTS, AuditStep, Objection, Objections, Rule
 from chainsim.checks.money.books import Books
-from chainsim.checks.money.step import RESTRAINTS, AuditStep, Objection, Objections, Rule
 from nodes.ledger import transactions as tx
 
 

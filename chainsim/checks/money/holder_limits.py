@@ -18,10 +18,7 @@ from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from chainsim.checks.money import terms
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.census import LIMIT_FIELDS, Census
-from chainsim.checks.money.entries import Security
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     ELIGIBILITY,
     SECURITIES,
     AuditStep,
@@ -29,6 +26,9 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.census import LIMIT_FIELDS, Census
+from chainsim.checks.money.entries import Security
 from nodes.ledger.transactions import SeriesRestrict
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
 

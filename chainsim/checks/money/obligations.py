@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import CheckResult, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.money import terms
-from chainsim.checks.money.step import MoneyProperty
+from chainsim.checks.money.audit_step import MoneyProperty
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
 from nodes.ledger.transactions import types_with

@@ -32,9 +32,7 @@ from chainsim.checks.money import (
     securities,
     terms,
 )
-from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import Offer, Placed, Security, Share
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     CONSENT,
     OFFERS,
     RESTRAINTS,
@@ -45,6 +43,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import Offer, Placed, Security, Share
 from chainsim.checks.money.versions import MAX_PRICE_E4
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
 from nodes.ledger.values.records import MAX_SUPPLY

@@ -14,8 +14,7 @@ from fractions import Fraction
 
 from chainsim.checks.base import Words
 from chainsim.checks.context import CheckContext
-from chainsim.checks.money.books import Books
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     PROGRAMME_CAP,
     UNDECIDED,
     AuditStep,
@@ -23,6 +22,7 @@ from chainsim.checks.money.step import (
     Objection,
     Objections,
 )
+from chainsim.checks.money.books import Books
 from chainsim.support.text.amounts import amount
 
 

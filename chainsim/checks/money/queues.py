@@ -18,9 +18,7 @@ from collections.abc import Hashable, Iterator
 from typing import Final
 
 from chainsim.checks.money import dvp, eligibility
-from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import QueuedPayment, Trade
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUTHORITY,
     CONSENT,
     DVP,
@@ -31,6 +29,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import QueuedPayment, Trade
 from chainsim.checks.money.wakeups import Holding
 from nodes.ledger.transactions import (
     DayOpen,

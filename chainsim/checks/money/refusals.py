@@ -10,7 +10,7 @@ issue that is within rounding of the programme cap.
 
 from __future__ import annotations
 
-from chainsim.checks.money.step import REFUSALS, MoneyProperty
+from chainsim.checks.money.audit_step import REFUSALS, MoneyProperty
 
 
 class WrongfulRefusals(MoneyProperty):

@@ -20,8 +20,7 @@ from msgspec.structs import asdict, replace
 
 from chainsim.checks.context import RunEnd
 from chainsim.checks.money import authority, coupon_books, eligibility, stored, terms
-from chainsim.checks.money.entries import Numbering
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     AUTHORITY,
     REGISTERS,
     AuditStep,
@@ -30,6 +29,7 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.entries import Numbering
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.transactions import (
     AccountOpen,

@@ -19,7 +19,7 @@ from typing import Final
 
 from chainsim.checks.base import Text, Words
 from chainsim.checks.money import coupon_books, dvp, eligibility, holder_limits, offers
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     CONSENT,
     RESTRAINTS,
     AuditStep,

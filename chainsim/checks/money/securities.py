@@ -30,9 +30,7 @@ from chainsim.checks.money import (
     taxes,
     terms,
 )
-from chainsim.checks.money.books import PARTITIONS, Books, Unknown
-from chainsim.checks.money.entries import Security
-from chainsim.checks.money.step import (
+from chainsim.checks.money.audit_step import (
     CONSENT,
     SECURITIES,
     AuditStep,
@@ -41,6 +39,8 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.books import PARTITIONS, Books, Unknown
+from chainsim.checks.money.entries import Security
 from nodes.ledger.transactions import (
     AssetRegister,
     ClaimAdd,

@@ -17,8 +17,8 @@ from collections.abc import Iterable, Mapping
 
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext
+from chainsim.checks.money.audit_step import MoneyProperty
 from chainsim.checks.money.obligations import SettledObligations
-from chainsim.checks.money.step import MoneyProperty
 
 
 class Reconciliation(MoneyProperty):

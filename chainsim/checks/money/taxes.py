@@ -17,9 +17,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money import terms
+from chainsim.checks.money.audit_step import SECURITIES, AuditStep, Objection, Objections
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Income
-from chainsim.checks.money.step import SECURITIES, AuditStep, Objection, Objections
 from nodes.ledger.conventions.terms import HolderRate
 from nodes.ledger.transactions import TaxRateSet
 from nodes.ledger.values.records import Series

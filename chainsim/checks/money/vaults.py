@@ -16,10 +16,17 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money import eligibility, holder_limits, programme_cap
+from chainsim.checks.money.audit_step import (
+    CONSENT,
+    SECURITIES,
+    AuditStep,
+    Objection,
+    Objections,
+    Rule,
+)
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Security
 from chainsim.checks.money.securities import backed, may_issue, unit_cents
-from chainsim.checks.money.step import CONSENT, SECURITIES, AuditStep, Objection, Objections, Rule
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest, VaultReport
 from scenarios.values.money import Amount
 

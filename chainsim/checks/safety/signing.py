@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import Check, CheckResult, Text, short
 from chainsim.checks.context import CheckContext
-from chainsim.checks.safety.forgotten import ForgottenVotes
+from chainsim.checks.safety.forgotten_votes import ForgottenVotes
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Record, Signed

@@ -75,7 +75,7 @@ def load(
                 _warn_once(f"warning: {warning}")
     if ":" in scenario.consensus.protocol:  # a user's own, such as "module:Class"
         from chainsim.explore.generate.budget import Usage
-        from chainsim.runs.users_code.variants import lost_checks_note
+        from chainsim.runs.users_code.lost_checks import lost_checks_note
         from scenarios.derived_facts import declared
 
         for index, fault in enumerate(scenario.faults):

@@ -19,7 +19,7 @@ from chainsim.cli.common import output
 from chainsim.cli.write_and_run.column_widths import shortened, table_of, width_of
 from chainsim.cli.write_and_run.ranking_table import STYLES
 from chainsim.studies.planning.variation import RunRow
-from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import statements
@@ -47,7 +47,7 @@ def show_findings(
         console.print(f"\nBefore the change: {first.title()}", style="bold")
     else:
         console.print(first.title(), style="bold")
-        console.print(f"{opening.without_outage(findings, first.money)}\n")
+        console.print(f"{preamble.without_outage(findings, first.money)}\n")
     for statement in statements(first):
         head = f"{statement.heading}: {statement.amount}."
         # After the verdicts on remedies, the screen has no room for the reasons.

@@ -14,11 +14,11 @@ import msgspec
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import (
-    agreement,
     chain,
     day,
     deals,
     events,
+    fork_branches,
     history,
     market,
     money,
@@ -79,7 +79,7 @@ def _money_key(scene: Scene) -> object:
 
 
 PANELS: Final[dict[str, Panel]] = {
-    "branches": Panel("Branches", agreement.branches, lambda scene: scene.fork),
+    "branches": Panel("Branches", fork_branches.branches, lambda scene: scene.fork),
     "chain": Panel("Chain (o opens a block)", chain.chain, _chain_key),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),

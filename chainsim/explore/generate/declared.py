@@ -11,8 +11,8 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
-from chainsim.explore.generate.faults.drawing import COSTLY, NEED_CRASH, drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import CHANGE_VIEW, DIVERGE, OUTSIDER, rare_kinds
+from chainsim.explore.generate.faults.single_faults import COSTLY, NEED_CRASH, drawn_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import TOLERATED_US, rare_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.faults.view_changes import requests_across_hold
 from chainsim.explore.generate.limits import has_room, may_shrink_windows
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, table_of

@@ -11,7 +11,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import (
     BYZANTINE,
     FaultModel,

@@ -17,7 +17,7 @@ messages of one kind in one round. The moves that lose messages last for a few r
   messages, and would repair what the other moves have done.
 - **Restarts** follow the messages of a few kinds, which may be promises that the disk lacks
   (``machines.py``).
-- **Lies**, which are forged messages, are in ``liar.py``.
+- **Lies**, which are forged messages, are in ``forger.py``.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from heapq import heapify
 from typing import Final
 
 from chainsim.explore.protocol.absences import Absences
-from chainsim.explore.protocol.liar import Liar
+from chainsim.explore.protocol.forger import Liar
 from chainsim.explore.protocol.machines import FaultyMachines
 from chainsim.explore.protocol.moves import PERCENT, Moves
 from chainsim.explore.protocol.rounds import Fate, Rounds, mask_of

@@ -39,8 +39,8 @@ from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.long_runs.progress_limit import NoProgress, with_progress_limit
 from chainsim.runs.users_code.digest_guard import ForeignDigest
+from chainsim.runs.users_code.lost_checks import lost_checks_note
 from chainsim.runs.users_code.users_errors import origin_of
-from chainsim.runs.users_code.variants import lost_checks_note
 from chainsim.simulation.status import Progress, messages
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.stopping import Abandoned, checkpoint

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw, explorable
 from chainsim.explore.generate.bursts import Generator
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import LEDGER, has_market, ledger
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.strategies import timed
@@ -41,7 +41,9 @@ from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.protocol_runs import protocol_base, run_schedules
 from chainsim.explore.sweep.search import Search
-from chainsim.explore.sweep.shares import (
+from chainsim.explore.sweep.stage_search import search_stages
+from chainsim.explore.sweep.states import ProtocolStates
+from chainsim.explore.sweep.strategy_mix import (
     AIMED,
     BYZZFUZZ,
     LOCKS,
@@ -52,8 +54,6 @@ from chainsim.explore.sweep.shares import (
     TWINS,
     parts_of,
 )
-from chainsim.explore.sweep.stage_search import search_stages
-from chainsim.explore.sweep.states import ProtocolStates
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

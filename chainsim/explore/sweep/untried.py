@@ -27,8 +27,8 @@ from chainsim.explore.sweep.coverage import (
 )
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
-from chainsim.explore.sweep.shares import suitable
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.explore.sweep.strategy_mix import suitable
 from consensus.claims import RULES
 from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.external import Packet

@@ -27,7 +27,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
-from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor

@@ -11,8 +11,8 @@ PR_SET_PDEATHSIG = 1
 
 if __name__ == "__main__":
     gc.disable()  # imports leave almost no garbage, and looking for it delays the start
+    from chainsim.processes.local.child_main import serve
     from chainsim.processes.local.commands import EXIT_IO_ERROR
-    from chainsim.processes.local.member import serve
     from chainsim.support import event_loop
 
     gc.freeze()

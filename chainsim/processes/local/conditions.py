@@ -15,7 +15,7 @@ from chainsim.processes.journal import FaultEffects, Traffic
 from chainsim.processes.local.commands import ActiveFault
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.place import NodeSpec
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World

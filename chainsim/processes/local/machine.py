@@ -13,7 +13,7 @@ from chainsim.processes.local.supervisor import Supervisor
 from chainsim.simulation import user
 from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.place import NodeSpec
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.records import NodeChanged, Record, Refused, Submitted

@@ -19,7 +19,7 @@ from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.place import NodeSpec
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World

@@ -12,7 +12,7 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import time_scale
 from chainsim.report.wording.settlements.parties import shared_scale
-from chainsim.results.figures.money.subjects import interleaved
+from chainsim.results.figures.money.worst_rows import interleaved
 from chainsim.results.values.money.totals import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.prose import sentences

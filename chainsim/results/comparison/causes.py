@@ -70,7 +70,7 @@ from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE, E_UNVERIFIED
 from nodes.ledger.values.receipts import Posting
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import TOO_LATE, Key
+from scenarios.plan.refusal_causes import TOO_LATE, Key
 from scenarios.workload import Submission
 from scenarios.workload.auction_book import Books
 

@@ -36,7 +36,7 @@ from chainsim.results.values.spans import Spans
 from chainsim.trace.entry_access import Troubles
 from consensus.types import NodeId
 from nodes.ledger.values.receipts import Posting
-from scenarios.plan.remedies import names_of
+from scenarios.plan.refusal_causes import names_of
 
 
 class Delays:

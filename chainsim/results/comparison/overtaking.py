@@ -21,7 +21,7 @@ from chainsim.results.values.changes import Cause
 from nodes.byzantine.behaviours.spend_twice import SpendTwice
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.plan.remedies import Key
+from scenarios.plan.refusal_causes import Key
 
 _UNDISTURBED: Final = attrgetter("undisturbed.position")
 _DISTURBED: Final = attrgetter("disturbed.position")

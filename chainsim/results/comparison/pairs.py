@@ -13,7 +13,7 @@ from typing import NamedTuple
 from chainsim.results.comparison.outcomes import NEVER, Outcome, Outcomes
 from chainsim.results.history.request_log import RequestRow
 from scenarios.plan.order import Place, body_of, subjects_of
-from scenarios.plan.remedies import Key
+from scenarios.plan.refusal_causes import Key
 from scenarios.workload import Submission
 
 

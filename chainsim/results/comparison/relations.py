@@ -18,9 +18,9 @@ from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import BalanceKey
-from scenarios.plan import remedies
+from scenarios.plan import refusal_causes
 from scenarios.plan.order import Place, body_of, subjects_of
-from scenarios.plan.remedies import Key
+from scenarios.plan.refusal_causes import Key
 from scenarios.workload import Submission
 
 _UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
@@ -90,7 +90,7 @@ def named(pair: Pair) -> list[Key]:
     """The keys of a step's deal, of what it names or moves, and of what its refusal asks for."""
     keys = [("name", account) for _, account in pair.accounts()]
     for outcome in (pair.undisturbed, pair.disturbed):
-        keys += remedies.lacked(pair.step, pair.place, outcome.code)
+        keys += refusal_causes.lacked(pair.step, pair.place, outcome.code)
     # A limit stops a delivery or lets an allotment lapse, but never changes what a holder is paid.
     if pair.undisturbed.code != pair.disturbed.code or sale_of(pair.step):
         keys += (("limits", asset) for asset in _assets(pair))
@@ -100,7 +100,7 @@ def named(pair: Pair) -> list[Key]:
 def accounts(pair: Pair) -> list[Key]:
     """The keys of the accounts whose postings differ, or else of those that the step names."""
     one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
-    names = sorted({posting.account for posting in one ^ other}) or remedies.names_of(
+    names = sorted({posting.account for posting in one ^ other}) or refusal_causes.names_of(
         pair.step, pair.place
     )
     return [("account", name) for name in names]
@@ -170,7 +170,7 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     own = [("account", account) for account in subjects.accounts] if subjects else []
-    return [*remedies.provided(step, Place(0, subjects)), *own, *sale_of(step)]
+    return [*refusal_causes.provided(step, Place(0, subjects)), *own, *sale_of(step)]
 
 
 def sale_of(step: Submission) -> list[Key]:

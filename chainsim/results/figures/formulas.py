@@ -19,7 +19,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
-from chainsim.results.figures.money.subjects import late_coupon_days
+from chainsim.results.figures.money.worst_rows import late_coupon_days
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.measured import Measured

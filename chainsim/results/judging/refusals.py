@@ -23,7 +23,7 @@ from chainsim.support.text.refusals import refusal
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED, OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.refusal_causes import TOO_LATE
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed

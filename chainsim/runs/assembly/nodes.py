@@ -19,8 +19,8 @@ from msgspec.structs import replace
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.faults.miscalculations import Miscalculations
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.latency import QUANTILES
-from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import Guard

@@ -23,7 +23,7 @@ The order of steps:
 
 - ``steps`` has the queues that keep the order, and ``funds`` tells which steps need recent money.
 - ``resending`` finds the refused steps that get another attempt. One that lacked funds is sent
-  again if ``timeline`` shows that steps planned before it have brought them.
+  again if ``planned_balances`` shows that steps planned before it have brought them.
 - ``censored`` finds the clients whose requests Byzantine nodes keep out.
 - ``newcomers`` keeps the steps whose signer is not registered yet.
 

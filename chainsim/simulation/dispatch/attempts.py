@@ -26,7 +26,7 @@ from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.values.codes import OK
-from scenarios.plan.remedies import may_be_repeated
+from scenarios.plan.refusal_causes import may_be_repeated
 
 
 class Attempts:

@@ -13,8 +13,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from chainsim.simulation.dispatch.planned_balances import Timeline
 from chainsim.simulation.dispatch.steps import DispatchStep
-from chainsim.simulation.dispatch.timeline import Timeline
 from nodes.block import Block
 from nodes.ledger.genesis import OpeningBalance
 from scenarios.plan.order import Holding

@@ -29,7 +29,7 @@ from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_FROZEN, OK
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import names_of
+from scenarios.plan.refusal_causes import names_of
 from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
 

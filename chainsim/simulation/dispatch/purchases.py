@@ -25,7 +25,7 @@ from consensus.types import NodeId
 from nodes.ledger import transactions as tx
 from scenarios.plan.fallback import paid_by_fallback
 from scenarios.plan.order import stated_debits
-from scenarios.plan.remedies import Key
+from scenarios.plan.refusal_causes import Key
 from scenarios.verbs.spec import Fallback
 
 GRACE_US: Final = 100_000

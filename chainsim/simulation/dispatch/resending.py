@@ -3,7 +3,8 @@ come.
 
 When a client is unresponsive, its steps are *deferred*: later ones go on, and may be refused for
 lack of them. A *key*, such as ``("account", "bank-a/cash")``, names something that a step provides
-or lacks (``scenarios.plan.remedies``). A deferred step is *related* to a refusal, and may be its
+or lacks (``scenarios.plan.refusal_causes``). A deferred step is *related* to a refusal, and may be
+its
 *remedy*, if it is planned earlier and provides a key that the refused step lacks.
 
 The refused step is *parked*. It is sent again when its remedy has succeeded, or when it is
@@ -24,8 +25,8 @@ from typing import Final
 from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.ledger.transactions import RESTRAINTS
 from nodes.ledger.values.codes import E_FUNDS, E_PAUSED, OK
-from scenarios.plan import remedies
-from scenarios.plan.remedies import Key
+from scenarios.plan import refusal_causes
+from scenarios.plan.refusal_causes import Key
 
 _INDEX: Final = attrgetter("index")
 _ANY: Final[Key] = ("any", "")
@@ -91,16 +92,16 @@ class Resending:
         """Note a deferred step; return whether it is deferred for the first time."""
         is_first = not self.was_deferred(step)
         if is_first:
-            self._open.add(step, [*remedies.provided(step.plan, step.place), _ANY])
+            self._open.add(step, [*refusal_causes.provided(step.plan, step.place), _ANY])
         return is_first
 
     def remedy(self, refused: DispatchStep) -> DispatchStep | None:
         """Return a related step that succeeded in the block of the refusal or later. Failing that,
         return one that may still succeed, and park ``refused``. None: the refusal is final."""
         has_deferred = self._open.keys or self._succeeded
-        if not has_deferred or not remedies.may_be_repeated(refused.plan, refused.code):
+        if not has_deferred or not refusal_causes.may_be_repeated(refused.plan, refused.code):
             return None
-        keys = remedies.lacked(refused.plan, refused.place, refused.code)
+        keys = refusal_causes.lacked(refused.plan, refused.place, refused.code)
         for key in keys:
             latest_first = reversed(self._succeeded.get(key, ()))
             for step in takewhile(lambda step: step.ended_us > refused.sent_us, latest_first):
@@ -114,7 +115,7 @@ class Resending:
 
         That is one that may lift a freeze, halt or pause, or bring funds unless ``is_covered``.
         """
-        keys = remedies.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
+        keys = refusal_causes.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
         if step.plan.need and not is_covered:
             keys += (("account", step.plan.need.account), ("name", step.plan.need.account))
         for key in (*keys, ("type", "UNPAUSE")):
@@ -134,7 +135,9 @@ class Resending:
 
     def watch(self, refused: DispatchStep, code: str) -> bool:
         """Look out for credits if a step lacked funds and may be repeated; return whether so."""
-        if code not in remedies.UNFUNDED or not remedies.may_be_repeated(refused.plan, code):
+        if code not in refusal_causes.UNFUNDED or not refusal_causes.may_be_repeated(
+            refused.plan, code
+        ):
             return False
         if refused not in self.credited and refused not in self._uncredited.keys:
             self._uncredited.add(refused, _accounts(refused, code))
@@ -201,5 +204,5 @@ class Resending:
 
 def _accounts(refused: DispatchStep, code: str) -> list[Key]:
     """The keys of the accounts in which a step may have lacked funds."""
-    keys = remedies.lacked(refused.plan, refused.place, code)
+    keys = refusal_causes.lacked(refused.plan, refused.place, code)
     return [key for key in dict.fromkeys(keys) if key[0] == "account"]

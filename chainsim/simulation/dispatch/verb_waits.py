@@ -23,7 +23,7 @@ from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.codes import E_FROZEN, E_UNVERIFIED
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import VAULT_STATEMENTS, has_reference
+from scenarios.plan.refusal_causes import VAULT_STATEMENTS, has_reference
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
 """The steps of other workloads without which an issue or a dated sale may be refused."""

@@ -35,7 +35,7 @@ from consensus.types import NodeId
 from nodes.ledger.transactions import VaultReport, type_of
 from nodes.ledger.values.codes import E_STATE, OK
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import UNFUNDED
+from scenarios.plan.refusal_causes import UNFUNDED
 from scenarios.verbs.governance import is_needless
 from scenarios.verbs.register import REGISTERED_TYPES
 

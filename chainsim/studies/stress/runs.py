@@ -29,7 +29,7 @@ from chainsim.studies.stress.outages.planned import PlannedOutage, read_outage
 from chainsim.studies.stress.outages.variants import Variants, business_of, market_settings
 from chainsim.studies.stress.ranking import Background, Ranking
 from chainsim.studies.stress.screening.rows import Screenings
-from chainsim.studies.stress.search.added import OutageSearch
+from chainsim.studies.stress.search.added_outages import OutageSearch
 from chainsim.studies.stress.selection import critical_institutions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import POLL_S, checkpoint

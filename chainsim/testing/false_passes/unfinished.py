@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.checks.base import Awaited, Pending
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.judging.named import is_limit
+from chainsim.results.judging.named_checks import is_limit
 from chainsim.runs.build import Simulation
 from chainsim.runs.live_business.recording import Recording, ended
 from chainsim.simulation.host import SimHost

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.faults.draw import OPAQUE_TRIGGERS
-from chainsim.explore.generate.faults.drawing import link_changes
+from chainsim.explore.generate.faults.single_faults import link_changes
 from chainsim.explore.generate.model import possible
 from consensus.declaring.lookup import declaration_of
 from consensus.protocol import CLOCK_DRIFT_US

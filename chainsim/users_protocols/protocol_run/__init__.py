@@ -6,6 +6,6 @@ healthy ``network``, by a scenario (``replay``, ``run``) or by the search
 ``lies`` and ``admission`` make the steps of Byzantine nodes, and ``judge`` has the checks.
 
 The kernel only keeps a ``journal``. After a run, ``tracing`` derives the trace from it, and
-``account`` the account for people, which ``chainsim.report.wording.network.schedule`` words. The
+``narration`` the account for people, which ``chainsim.report.wording.network.schedule`` words. The
 search makes no trace.
 """

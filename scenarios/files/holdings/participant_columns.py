@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names
+from scenarios.files.column_questions import meanings_needed
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.formats import plain_sign, written
 from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, match
@@ -25,7 +26,6 @@ from scenarios.files.holdings import balances
 from scenarios.files.holdings.balance_assets import CASH
 from scenarios.files.holdings.holder_countries import country_column
 from scenarios.files.locales.cldr import Codes, is_sign
-from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder

@@ -11,11 +11,11 @@ from typing import Final
 
 from scenarios.errors import quoted, typing_hint
 from scenarios.files import names
+from scenarios.files.column_questions import commonest
 from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.directory import AmbiguousName
 from scenarios.files.logs.log_columns import DELIVERS, OWN, SIDES
 from scenarios.files.logs.statements import WAYS, is_debit, signs_needed
-from scenarios.files.meanings import commonest
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.support.short_lists import MAX_LISTED

@@ -7,8 +7,8 @@ meaning of its own: the options name the column, and its urgent values.
 from __future__ import annotations
 
 from scenarios.errors import quoted
+from scenarios.files.column_questions import commonest
 from scenarios.files.decoding.sheets import FileError, Remedy
-from scenarios.files.meanings import commonest
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import Record, Table
 

@@ -23,7 +23,7 @@ from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amount_units import PLURALS, asset_and_scale
 from scenarios.files.quantities.money_words import MINOR, MONEY, is_unit, local_sign, titles
-from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.files.records import NIL, CellEntry, Column, Record, Table
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor

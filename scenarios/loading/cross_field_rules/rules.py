@@ -56,7 +56,7 @@ from scenarios.plan.membership import council_secretary
 from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import owners
-from scenarios.plan.remedies import names_of
+from scenarios.plan.refusal_causes import names_of
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import Scenario, Validator
 from scenarios.support.keys import Keys

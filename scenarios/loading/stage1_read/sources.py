@@ -18,7 +18,7 @@ import msgspec
 
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.files.references import data_file_advice, move_files
-from scenarios.loading.stage1_read.extension import Extension
+from scenarios.loading.stage1_read.merge_with_base import Extension
 from scenarios.loading.stage1_read.saved_by import (
     is_saved,
     keep_behaviour,

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from nodes.ledger.values.codes import E_CURRENCY
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.loading.user_notation.verb_amounts import plain_amount
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.schema import Scenario

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
-from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.values.money import WEIGHT
 from scenarios.values.price_doubts import price_doubt
 from scenarios.values.units import UnitError

@@ -80,7 +80,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     def plan(self, context: Context) -> Plan:
         """Generate the workload's random holidays and transactions."""
-        from scenarios.workload.market.drawing import draw_deals
+        from scenarios.workload.market.choose_deals import draw_deals
 
         days = next((other for other in context.workloads if isinstance(other, Days)), None)
         start_us = self.start if days is None else days.start

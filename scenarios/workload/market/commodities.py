@@ -20,10 +20,10 @@ from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.halts import halt_amid_deals
 from scenarios.workload.market.offers import buy_back, sell
-from scenarios.workload.market.orders import freeze
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
 from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.rulings import freeze
 from scenarios.workload.market.terms import define
 
 

@@ -20,9 +20,9 @@ from nodes.ledger.settlement.credit import HUNDRED_E4
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
-from scenarios.workload.market.orders import freeze, seize, spend
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
+from scenarios.workload.market.rulings import freeze, seize, spend
 
 
 def credit(cycle: Cycle) -> None:

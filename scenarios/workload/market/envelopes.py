@@ -10,7 +10,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from scenarios.workload.envelope import Approving
+from scenarios.workload.approvals import Approving
 from scenarios.workload.market.plan import Draft, Plan
 
 

@@ -25,10 +25,10 @@ from scenarios.workload.market import (
     halts,
     limits,
     offers,
-    orders,
     parties,
     payments,
     queues,
+    rulings,
     servicing,
 )
 from scenarios.workload.market.cycle import Cycle, Feature
@@ -57,7 +57,7 @@ Traders, dealers, custodians and the ministry must have an account. The roles ``
 
 FEATURES: Final[dict[str, Feature]] = {
     "holidays": governance.FEATURES["holidays"],
-    "pauses": orders.FEATURES["pauses"],
+    "pauses": rulings.FEATURES["pauses"],
     **payments.FEATURES,
     **queues.FEATURES,
     **auctions.FEATURES,
@@ -67,7 +67,7 @@ FEATURES: Final[dict[str, Feature]] = {
     **credit.FEATURES,
     **limits.FEATURES,
     **halts.FEATURES,
-    **orders.FEATURES,
+    **rulings.FEATURES,
     **parties.FEATURES,
     **governance.FEATURES,
 }

@@ -14,10 +14,10 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
-from scenarios.workload.market.orders import seize
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import trade, transfer
 from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.rulings import seize
 from scenarios.workload.market.terms import define
 
 

@@ -20,11 +20,11 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import LIMITS, MAX_HOLD_DAYS, Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
-from scenarios.workload.market.orders import seize
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade
 from scenarios.workload.market.plan import Plan
 from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.rulings import seize
 from scenarios.workload.market.terms import define, draw_limits
 
 

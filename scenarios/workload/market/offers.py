@@ -22,9 +22,9 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
-from scenarios.workload.market.orders import freeze, seize
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.plan import UNKNOWN
+from scenarios.workload.market.rulings import freeze, seize
 from scenarios.workload.market.servicing import next_payment, service
 from scenarios.workload.market.terms import define
 

@@ -18,8 +18,8 @@ from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
 from scenarios.support.rng import PPM
 from scenarios.values.derived_ids import opening_ids
+from scenarios.workload.approvals import Approving, approved
 from scenarios.workload.base import Context, Submission
-from scenarios.workload.envelope import Approving, approved
 from scenarios.workload.market.participants import Participants, Trader
 
 T = TypeVar("T")

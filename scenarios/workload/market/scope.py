@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from scenarios.workload.base import Context
 from scenarios.workload.market import Market, participants_of
-from scenarios.workload.market.drawing import default_features
+from scenarios.workload.market.choose_deals import default_features
 from scenarios.workload.market.features import FEATURES, excluded, unmet
 
 

@@ -18,11 +18,11 @@ from nodes.ledger.instruments.schedule import redemption_day, schedule
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.credit import pledge_over_payment
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
-from scenarios.workload.market.orders import freeze, seize, spend, unfreeze
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import Trade, transfer
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Plan
 from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.rulings import freeze, seize, spend, unfreeze
 from scenarios.workload.market.taxes import change_rates
 
 

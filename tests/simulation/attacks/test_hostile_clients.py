@@ -8,7 +8,7 @@ import pytest
 
 import consensus.limits
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.common import requests
 from consensus.common.requests import Requests

@@ -12,7 +12,7 @@ from chainsim import open_run
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.testing import WrongUse, cluster
 from consensus.common.ballot import Ballot
 from consensus.common.membership import Membership

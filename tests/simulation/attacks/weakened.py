@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 import consensus.types
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.common import membership
 from consensus.messages import Batch, PrePrepare, Request
 from consensus.pbft import view_change

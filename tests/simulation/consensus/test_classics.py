@@ -10,7 +10,7 @@ import pytest
 from chainsim.explore.mutants import Planted, planted
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, FaultChanged, NodeChanged, Reached, Record, Signed
 from consensus.messages import NULL_DIGEST

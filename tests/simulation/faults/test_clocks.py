@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.pbft.normal_case import NormalCase
 from consensus.protocol import CLOCK_DRIFT_US

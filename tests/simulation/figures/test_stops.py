@@ -6,7 +6,7 @@ from chainsim.cli.write_and_run.variation_table import _medians
 from chainsim.report.comparison.differences import _figures
 from chainsim.report.pages.tables import figures, key_figures
 from chainsim.report.wording.summary.rows import figure_rows
-from chainsim.results.judging.named import named_complaints
+from chainsim.results.judging.named_checks import named_complaints
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.variation import measure

@@ -10,7 +10,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger import request_execution
 from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance

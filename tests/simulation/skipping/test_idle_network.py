@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record
 from consensus.common.back_off import BackOff

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.runs.replay import replay
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.studies.planning import costs
 from chainsim.testing import Cluster
 from chainsim.trace.recorder import Recorder, read_trace

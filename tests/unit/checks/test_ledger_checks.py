@@ -9,10 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite, base
+from chainsim.checks.money.audit_step import AuditStep
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
-from chainsim.checks.money.step import AuditStep
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks import access

@@ -12,7 +12,7 @@ from chainsim.checks import CHECKS, CheckContext, CheckSuite
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs import build
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.causes import Cause
 from consensus.common.state_transfer import StateTransfer
 from consensus.events import Installed

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from chainsim.benchmark import ledger, network, others, replicas, runner, table
+from chainsim.benchmark import ledger, network, replicas, runner, sweeps_and_commands, table
 from chainsim.benchmark.catalogue import ENTRIES, default_rows
 from chainsim.benchmark.ledger import Alone
 from chainsim.benchmark.measure import BenchmarkFailed, BenchRow, empty_heap_loop, row
@@ -21,7 +21,7 @@ from tools.bench_medians import medians
 
 @pytest.mark.slow
 def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
-    found = row("explore", others.exploring(2), 1_000_000)
+    found = row("explore", sweeps_and_commands.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
     assert found.per_s == pytest.approx(2 / found.cpu_s, rel=0.02)
     assert found.heap_events_each == pytest.approx(500_000 * found.cpu_s, rel=0.02)
@@ -31,7 +31,7 @@ def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
 
 @pytest.mark.slow
 def test_twins_benchmark_counts_its_work_in_schedules() -> None:
-    found = row("twins", others.twins(3), 1_000_000)
+    found = row("twins", sweeps_and_commands.twins(3), 1_000_000)
     assert (found.count, found.unit) == (3, "schedules")
 
 
@@ -41,17 +41,17 @@ def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.Monk
         outcome, "unexpected", lambda *_: (outcome.Found("agreement", "safety", ""),)
     )
     with pytest.raises(BenchmarkFailed, match="seed"):
-        others.exploring(1)
+        sweeps_and_commands.exploring(1)
 
 
 @pytest.mark.slow
 def test_ledger_benchmark_updates_the_state_root_only_if_state_hashing_is_enabled(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    assert others.TRANSFERS == ledger.BLOCKS * ledger.PER_BLOCK
+    assert sweeps_and_commands.TRANSFERS == ledger.BLOCKS * ledger.PER_BLOCK
     monkeypatch.setattr(ledger, "PER_BLOCK", 5)
     for hashing in (False, True):
-        assert others.ledger_alone(100, hashing=hashing).count == 10_000
+        assert sweeps_and_commands.ledger_alone(100, hashing=hashing).count == 10_000
         alone = Alone(100)
         before = alone._ledger.state_root
         assert alone.transfers_ns(hashing=hashing) > 0

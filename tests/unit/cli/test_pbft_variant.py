@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from chainsim.runs.users_code.variants import lost_checks_note
+from chainsim.runs.users_code.lost_checks import lost_checks_note
 from chainsim.testing import cluster
 from consensus.pbft.replica import Replica
 from consensus.qbft.replica import Replica as QbftReplica

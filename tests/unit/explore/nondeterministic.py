@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 
 from chainsim.explore.mutants import Mutant
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.messages import Request
 from nodes.mempool import Mempool
 

@@ -11,7 +11,7 @@ from chainsim.explore.generate.strategies.aimed import BLINK_US, Aimer, Sending,
 from chainsim.explore.sweep import aimed_run
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.shares import parts_of
+from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Signed
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml

@@ -16,7 +16,7 @@ from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.shrink.passes import default_rules
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.tables.qbft_spec import Qbft

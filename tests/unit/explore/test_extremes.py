@@ -14,7 +14,7 @@ from chainsim.explore.generate.market.small_market import few_deals
 from chainsim.explore.generate.market.unusual import SECOND_ISSUER
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.runs.bare_chain import BareChain
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.accountability import evidence
 from consensus.pbft import evidence as pbft_evidence
 from consensus.qbft import evidence as qbft_evidence

@@ -15,7 +15,7 @@ from chainsim.explore.generate.market.fields import Fields
 from chainsim.explore.generate.market.ledger import as_script, ledger
 from chainsim.explore.sweep.coverage import optional_fields
 from chainsim.explore.sweep.ledger_run import Disturbance, needed_for, run_on_ledger
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from chainsim.support import stopping
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger

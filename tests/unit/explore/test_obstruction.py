@@ -9,7 +9,7 @@ from chainsim.explore.generate.market.ledger import as_script, seeded
 from chainsim.explore.generate.market.market_rules import without_cap
 from chainsim.explore.generate.market.small_market import few_deals
 from chainsim.explore.sweep.ledger_run import run_obstructed, run_on_ledger
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger.issuance import offer_settlement
 from nodes.ledger.settlement import dvp, queue
 from scenarios.loader import load, load_text, resolved_toml

@@ -19,7 +19,7 @@ from chainsim.explore.generate.model import hostile_in, model_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import build
-from chainsim.simulation.place import Kind
+from chainsim.simulation.host_base import Kind
 from chainsim.trace.records import Reached
 from nodes.observer import blamed
 from scenarios.faults.process import Crash

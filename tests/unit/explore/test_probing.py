@@ -14,7 +14,7 @@ from chainsim.explore.generate.market.trials import Preview, Trial
 from chainsim.explore.sweep import ledger_run
 from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
 from chainsim.explore.sweep.outcome import Found
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement import restraint

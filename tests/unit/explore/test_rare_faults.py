@@ -16,7 +16,7 @@ from chainsim.explore.generate.model import FaultModel, cast_of, hostile_in, mod
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS, Fault

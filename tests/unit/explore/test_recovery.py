@@ -7,7 +7,7 @@ from functools import cache
 
 import pytest
 
-from chainsim.checks.liveness.way_back import intervals_per_step
+from chainsim.checks.liveness.single_source_catch_up import intervals_per_step
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.strategies import drawn

@@ -176,7 +176,7 @@ def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> N
 
 
 def test_an_exception_in_a_run_is_reported_with_its_location_and_exits_70() -> None:
-    from chainsim.simulation.swaps import swapped
+    from chainsim.simulation.patching import swapped
     from consensus.pbft.slot import Slot
 
     def broken(self: Slot, phase: object) -> None:

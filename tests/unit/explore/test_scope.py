@@ -18,7 +18,7 @@ from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
-from chainsim.explore.sweep.shares import parts_of
+from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.explore.sweep.terminal import caveats, render
 from chainsim.explore.sweep.untried import never_seen
 from chainsim.users_protocols.external import commands, setting

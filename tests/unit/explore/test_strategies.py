@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.explore.generate.faults.drawing import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import RARE
+from chainsim.explore.generate.faults.single_faults import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.model import (
     BYZANTINE,
     FaultModel,

@@ -13,8 +13,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks.money import coupon_books, queues, wakeups
+from chainsim.checks.money.audit_step import AuditStep
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.step import AuditStep
 from consensus.messages import Request
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.calendar import next_business_day

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager
 
 import pytest
 
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.crypto import Signer
 from consensus.events import Receive
 from consensus.messages import NULL_BATCH, Commit, Message, Prepare, PrePrepare, signed

@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.figures.measures import Measures
-from chainsim.results.figures.money.subjects import late_coupon_days, summarise
 from chainsim.results.figures.money.value_date import value_date
+from chainsim.results.figures.money.worst_rows import late_coupon_days, summarise
 from chainsim.results.tables.settlements.deadlines import Deadlines
 from chainsim.results.tables.settlements.movement import Due, Lateness, Movement
 from chainsim.results.values.money.clock import BusinessClock, starts_of

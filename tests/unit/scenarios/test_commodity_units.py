@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys

@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 
 from chainsim.simulation import latency
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.links import chance
-from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder

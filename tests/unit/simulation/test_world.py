@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.simulation.place import NodeSpec
+from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.settings import SimulationError
 from chainsim.simulation.world import STOP_CHECK_US, Progress
 from chainsim.trace.recorder import Recorder

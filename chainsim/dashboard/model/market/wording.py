@@ -14,7 +14,7 @@ from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.market.standing import State
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements import obligations as row_wording
-from chainsim.results.figures.money.subjects import summarise
+from chainsim.results.figures.money.worst_rows import summarise
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS
 from chainsim.results.wording.settlements import on_time

@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
+from chainsim.explore.generate.faults.single_faults import drawn_kinds, message_types
 from chainsim.explore.generate.model import FaultModel, behaviours_of, cast_of, drawn_as, possible
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import declaration_of

@@ -13,8 +13,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds, link_changes
 from chainsim.explore.generate.faults.other_nodes import honest_clients
+from chainsim.explore.generate.faults.single_faults import drawn_kinds, link_changes
 from chainsim.explore.generate.limits import has_room
 from consensus.common.pacing import LARGE_LOAD
 from consensus.limits import MAX_PAYLOAD_BYTES

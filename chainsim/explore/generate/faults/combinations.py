@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
+from chainsim.explore.generate.faults.single_faults import drawn_kinds, message_types
 from chainsim.explore.generate.limits import may_shrink_windows
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.declaration import Declaration

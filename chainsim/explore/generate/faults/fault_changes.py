@@ -16,8 +16,13 @@ from msgspec.structs import replace
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.byzantine import single_changes
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import DRAWERS, draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.faults.reconfiguration import JOINER, LEAVING, tolerated, with_joiner
+from chainsim.explore.generate.faults.single_faults import (
+    DRAWERS,
+    draw_faults,
+    drawn_kinds,
+    weighted,
+)
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, hostile_in
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.liveness.way_back import BY_BLOCKS, BY_STATE, intervals_per_step
+from chainsim.checks.liveness.single_source_catch_up import BY_BLOCKS, BY_STATE, intervals_per_step
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.messages import CertifiedBatch, Checkpoint, State, StateProof

@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.limits import has_room
 from chainsim.explore.generate.model import BYZANTINE
 from consensus.declaring.lookup import PROTOCOLS

@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from scenarios.faults import FAULTS, Fault
 
 LOSS_CHANCE: Final = 200_000

@@ -16,7 +16,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.limits import MAX_LOAD_TIMEOUTS
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, is_slow, possible

@@ -10,7 +10,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.reconfiguration import (
     JOINER,
     LEAVING,
@@ -20,6 +19,7 @@ from chainsim.explore.generate.faults.reconfiguration import (
     remaining,
     removable,
 )
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
 from consensus.declaration import Declaration
 from nodes.ledger.governance.validators import FEWEST

@@ -15,9 +15,9 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import DRAWERS, drawn_kinds
 from chainsim.explore.generate.faults.laggards import draw_laggard
 from chainsim.explore.generate.faults.reconfiguration import may_change
+from chainsim.explore.generate.faults.single_faults import DRAWERS, drawn_kinds
 from chainsim.explore.generate.faults.transfers import draw_transfer
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.disk import BitRot, PowerLoss

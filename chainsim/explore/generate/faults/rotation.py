@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.faults.byzantine import coalition_behaviours
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, drawn_as, possible
 from consensus.types import max_byzantine
 from nodes.byzantine.sampling import Drawn
@@ -43,7 +43,8 @@ class Turn(msgspec.Struct, frozen=True):
 def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     """The turn of a seed; None if the sweep has no rotation, and draws any attacks at random."""
     protocol, kinds = declared(base), drawn_kinds(model)
-    # Without `mangle`, most seeds go to other strategies (`sweep/shares.py`), and would miss turns.
+    # Without `mangle`, most seeds go to other strategies (`sweep/strategy_mix.py`), and would miss
+    # turns.
     if BYZANTINE not in kinds or "mangle" in excluded_kinds(protocol):
         return None
     known = possible(behaviours_of(model), protocol)

@@ -13,7 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of
 from nodes.byzantine.forging.malformed import SHAPE

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import Any, Final
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import CHANGE_VIEW, is_drawn
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from scenarios.faults import Fault
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import ChangeView

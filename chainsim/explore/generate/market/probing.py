@@ -34,8 +34,8 @@ from nodes.ledger.store.kinds import Key
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.support.rng import PPM
+from scenarios.workload.approvals import Approving
 from scenarios.workload.base import Context, Submission
-from scenarios.workload.envelope import Approving
 from scenarios.workload.market.plan import Draft
 
 RATES: Final = (0, PPM // 3, PPM // 3, PPM)

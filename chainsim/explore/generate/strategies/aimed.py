@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.delays import with_relative_fsync, with_relative_latency
 from chainsim.explore.generate.environment import with_faults
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.plain import (
     RECOVERY,

@@ -22,7 +22,6 @@ from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.byzantine import draw_behaviour
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.faults.fault_changes import changed_fault
 from chainsim.explore.generate.faults.rare_faults import (
     CHANGE_VIEW,
@@ -32,6 +31,7 @@ from chainsim.explore.generate.faults.rare_faults import (
     draw_clock,
     rare_kinds,
 )
+from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, possible
 from chainsim.explore.generate.strategies.business import business_of
 from chainsim.support.text.quantities import plural

@@ -17,8 +17,8 @@ from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.faults.byzantine import with_minimal_deviations
 from chainsim.explore.generate.faults.combinations import all_types_but_one
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import message_types
 from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
+from chainsim.explore.generate.faults.single_faults import message_types
 from chainsim.explore.generate.limits import has_room, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules

@@ -17,7 +17,7 @@ from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.faults.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
+from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
 from scenarios.faults.network import Priorities

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.environment import with_faults
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.plain import (
     RECOVERY,

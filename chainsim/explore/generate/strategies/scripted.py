@@ -23,9 +23,9 @@ from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.patterns import rival_blocks
 from chainsim.explore.generate.faults.rotation import turn_of
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.plain import RECOVERY, plain_cluster

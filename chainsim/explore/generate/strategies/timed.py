@@ -34,7 +34,6 @@ from chainsim.explore.generate.faults.combinations import (
     with_two_alterations,
 )
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.faults.long_outage import with_long_outage
 from chainsim.explore.generate.faults.lost_leader import draw_lost_leader
 from chainsim.explore.generate.faults.other_nodes import draw_other_nodes, with_forged_answers
@@ -56,6 +55,7 @@ from chainsim.explore.generate.faults.rare_faults import (
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.faults.rotation import Turn, turn_of
+from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as

@@ -22,7 +22,7 @@ from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.environment import draw_environment, round_losses, with_faults
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, last_beginning_us
 from consensus.declaration import Declaration
 from consensus.messages import Status

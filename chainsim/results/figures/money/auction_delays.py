@@ -18,7 +18,7 @@ from chainsim.results.values.money.market import Auction, ExtendedOffer, LateBid
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.deals import types_of
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.refusal_causes import TOO_LATE
 
 _TYPES: Final = types_of("auction", "bid", "offer")
 

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple, cast, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.figures.money.subjects import limit_of
+from chainsim.results.figures.money.worst_rows import limit_of
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause, joint

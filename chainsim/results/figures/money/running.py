@@ -15,8 +15,8 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.money.totals import condense
 from chainsim.results.history.request_log import RequestLog, RequestRow, waited_for
-from chainsim.results.tables.requests.sequence import set_starts
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.requests.wait_starts import set_starts
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows.requested import PAYMENTS
 from chainsim.results.tables.settlements.table import SettlementLog, SettlementTable

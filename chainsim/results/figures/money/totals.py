@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.money.loss_attribution import setbacks_of, short_borrowers
 from chainsim.results.figures.money.overtime import extension_of
-from chainsim.results.figures.money.subjects import interleaved, limit_of, summarise
+from chainsim.results.figures.money.worst_rows import interleaved, limit_of, summarise
 from chainsim.results.tables.settlements.liquidity import PartyDay
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable

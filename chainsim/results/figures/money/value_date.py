@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
 
-from chainsim.results.figures.money.subjects import MAX_WORST
+from chainsim.results.figures.money.worst_rows import MAX_WORST
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows.planned import came_too_late
 from chainsim.results.values.money.clock import BusinessClock

@@ -20,7 +20,7 @@ from chainsim.results.values.changes import Overtake
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.values import details
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import UNFUNDED
+from scenarios.plan.refusal_causes import UNFUNDED
 from scenarios.verbs.spec import NEEDLESS, Need
 from scenarios.verbs.table import VERBS
 

@@ -19,7 +19,7 @@ from chainsim.results.tables.settlements.rows.blocking import claims_needed
 from chainsim.results.tables.settlements.table import SettlementTable
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import LIMITS
-from scenarios.plan.remedies import UNFUNDED
+from scenarios.plan.refusal_causes import UNFUNDED
 
 _BETWEEN_PARTIES: Final = ("transfer", "payment", "trade", "allotment")
 """The kinds of row in which both sides must be allowed to do business, unlike a coupon's holder."""

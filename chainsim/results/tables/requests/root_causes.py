@@ -24,7 +24,7 @@ from chainsim.results.values.checks import RootCause
 from nodes.ledger.transactions import PartyRegister
 from nodes.ledger.values.codes import E_DEADLINE, E_UNVERIFIED
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import UNFUNDED, names_of
+from scenarios.plan.refusal_causes import UNFUNDED, names_of
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.outcome import is_harmless
 from scenarios.verbs.spec import NEEDLESS

@@ -29,7 +29,7 @@ from chainsim.results.history.request_log import (
 )
 from chainsim.results.history.run_history import History
 from chainsim.results.tables.requests.machine_waits import MachineWaits
-from chainsim.results.tables.requests.sequence import set_starts
+from chainsim.results.tables.requests.wait_starts import set_starts
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.support.lazy import lazy

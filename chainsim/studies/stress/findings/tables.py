@@ -14,7 +14,7 @@ from chainsim.report.wording.variants.settings import noun
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings
-from chainsim.studies.stress.findings.opening import losses_anyway
+from chainsim.studies.stress.findings.preamble import losses_anyway
 from chainsim.studies.stress.findings.remedies import compare_settings, without_outage
 from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.studies.stress.ranking import BY_MONEY, DELAY, HELD_UP, Ranking

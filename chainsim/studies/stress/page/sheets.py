@@ -22,7 +22,7 @@ from chainsim.results.judging import remedy
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.stored_story import StoredStory
 from chainsim.studies.planning.variation import RunRow
-from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import Statement, statements
@@ -71,10 +71,10 @@ def stress_page(
         findings=findings,
         ranking=ranking,
         sheets=sheets,
-        tested=opening.tested(findings) or method.describe_runs(ranking, analysis.scenarios),
-        without_outage=opening.without_outage(findings, money),
-        waiting_for_cash=opening.waiting_for_cash(findings, money),
-        verdicts=list(opening.verdicts(findings, money)),
+        tested=preamble.tested(findings) or method.describe_runs(ranking, analysis.scenarios),
+        without_outage=preamble.without_outage(findings, money),
+        waiting_for_cash=preamble.waiting_for_cash(findings, money),
+        verdicts=list(preamble.verdicts(findings, money)),
         losses=lambda harm: _losses(harm, money),
         notes=list(notes(ranking)),
         gaps=[*gaps, *method.assumed_cities(analysis)],
@@ -87,7 +87,7 @@ def stress_page(
         time_to_recover=_time_to_recover,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
-        summary=opening.best_remedy([tested.setting for tested in findings.remedies], money),
+        summary=preamble.best_remedy([tested.setting for tested in findings.remedies], money),
         version=__version__,
     )
 

@@ -13,7 +13,7 @@ the same first transaction, but ends sooner.
 - ``sketch`` and ``queue_run`` compare them roughly. No amount of a sketch is ever shown.
 - ``worst`` picks the starts to screen: the best by their sketches or, if a sketch can't model the
   market's business, all that a budget allows.
-- ``added`` screens them, and adds the worst to the test.
+- ``added_outages`` screens them, and adds the worst to the test.
 
 Neither a sketch nor screening sees what slips past a delayed order of an authority, such as a
 freeze. So the start just before such an order is always added.

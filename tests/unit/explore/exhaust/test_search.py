@@ -22,7 +22,7 @@ from chainsim.explore.exhaust.schedule import (
 )
 from chainsim.explore.exhaust.search import Coverage, Search, Stop
 from chainsim.explore.mutants import MODULE, Planted, planted
-from chainsim.simulation.swaps import swapped
+from chainsim.simulation.patching import swapped
 from consensus.effects import Report
 from consensus.messages import Prepare
 from consensus.misbehaviour import Misbehaviour

@@ -9,8 +9,8 @@ import pytest
 
 import chainsim
 from chainsim.report.wording.network.schedule import sentence
-from chainsim.users_protocols.protocol_run.account import Teller
 from chainsim.users_protocols.protocol_run.lies import Lies
+from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.replay import scenario_of
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loader import brief_toml, load_text

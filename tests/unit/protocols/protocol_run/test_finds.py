@@ -11,7 +11,7 @@ from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.shrink.steps import steps_of, with_steps
 from chainsim.explore.sweep.outcome import outcome_of_steps
 from chainsim.report.wording.network.schedule import sentence
-from chainsim.users_protocols.protocol_run.account import Teller
+from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text

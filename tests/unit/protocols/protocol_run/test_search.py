@@ -14,7 +14,7 @@ from chainsim.explore.protocol.schedules import Runs
 from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.shares import parts_of
+from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.runs.long_runs import progress_limit
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import commands

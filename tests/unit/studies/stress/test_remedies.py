@@ -7,7 +7,7 @@ import chainsim
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import screened_row
-from chainsim.studies.stress.findings.opening import best_remedy
+from chainsim.studies.stress.findings.preamble import best_remedy
 from chainsim.studies.stress.findings.remedies import compare_settings
 from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.studies.stress.ranking import Ranking

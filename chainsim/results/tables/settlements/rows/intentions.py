@@ -18,7 +18,7 @@ from chainsim.results.values.money.ending import Ending, refusal
 from nodes.ledger.request_checks.references import REPEAT, content_of
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.codes import E_DEADLINE, E_FROZEN, E_UNVERIFIED, OK
-from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.refusal_causes import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload.market import Market
 

@@ -20,7 +20,7 @@ from chainsim.results.tables.settlements.rows.intentions import Intentions, refu
 from chainsim.results.tables.settlements.rows.requested import REQUESTING, row_of
 from chainsim.results.values.money.ending import Ending
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.refusal_causes import TOO_LATE
 
 _AGREEING: Final = ("DVP_ACCEPT", "DVP_MATCH")
 _SETTLING: Final = ("DVP_SETTLE", "DVP_MATCH")

@@ -13,7 +13,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.money.ending import Ending
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import OVER_LIMIT, UNFUNDED
+from scenarios.plan.refusal_causes import OVER_LIMIT, UNFUNDED
 from scenarios.schema import Scenario
 from scenarios.workload.trades import Trades
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.generate.declared import excluded_kinds
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import LEDGER, has_market
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.strategies.aimed import aimed_kinds
