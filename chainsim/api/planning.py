@@ -82,7 +82,8 @@ def costs(
     The result's ``report`` has the fields of ``--json``. It also has its ``assumptions``, and the
     ``total`` of all years.
     """
-    unit = "/day" if isinstance(trades, Integral) else ""
+    is_count = isinstance(trades, Integral)  # A text names its own unit of time.
+    unit = "/day" if is_count else ""
     volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)

@@ -129,7 +129,7 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
     if {books.party(id_).role for id_ in body.exchanges} - distributors:
         yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
     units = [series.id] if series.metal else [series.id, series.currency]
-    for limit in filter(None, (body.minimum, body.increment)):
+    for limit in (given for given in (body.minimum, body.increment) if given):
         yield from eligibility.whole_units(books, series.id, limit.amount)
         if limit.amount > size or limit.asset not in units:
             yield Objection(OFFERS, "the minimum or increment doesn't fit the offer")

@@ -56,7 +56,8 @@ def doubt_double_counting(
             for key in _GROUPING
             if key in row.cells
         }
-        bounds = [*(row.line for row in (*table.remarks, *totals)), *firsts.values()]
+        bounds = [remark.line for remark in table.remarks]
+        bounds += [*(total.line for total in totals), *firsts.values()]
         sums, *_ = all_sums = possible_sums(rows, skipped, bounds, value)
         totals = [total for total in totals if _verify(total, all_sums, options)]
         verified = sums.included(totals)
