@@ -23,6 +23,8 @@ RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real", "--duration 2s")
 """The tests of shipped scenarios, HotStuff, real processes and the pages run these commands."""
 EXIT_CODES = {FINDS_A_BUG: 3, "--live": 130}
 """The codes other than 0, by a command's last word. The user quits the dashboard early."""
+VERDICTS = {"vault-shortfall": "! no violation found, but a vault reported a shortfall"}
+"""The verdicts of runs other than "everything holds", by a command's last word."""
 README = (ROOT / "README.md").read_text("utf-8")
 
 
@@ -74,7 +76,8 @@ def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
         code, output = run(command, session)
         assert code == EXIT_CODES.get(command.split()[-1], 0), f"{command}\n{output}"
         if command.startswith("chainsim run") and not {"--live", "--rate"} & set(command.split()):
-            assert "✓ everything holds" in output, f"{command}\n{output}"
+            verdict = VERDICTS.get(command.split()[-1], "✓ everything holds")
+            assert verdict in output, f"{command}\n{output}"
 
 
 def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester) -> None:
