@@ -9,6 +9,7 @@ import msgspec
 
 from chainsim.results.values.money.market import MAX_DETAILED_AUCTIONS
 from chainsim.support.text.moments import CLOCK_STEPS_S, Clock, clock_of
+from chainsim.support.text.prose import ordinal
 from chainsim.support.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
@@ -172,7 +173,7 @@ def _trigger(fault: Fault, when: When) -> str:
     if when.sequence is not None and when.event != "height":
         words.append(f"of slot {when.sequence}")
     if when.count > 1:
-        words.append(f"for the {when.count}. time")
+        words.append(f"for the {ordinal(when.count)} time")
     return f"{'until' if fault.ENDS_THEN else 'when'} {' '.join(words)}{_lasting(fault)}"
 
 

@@ -37,6 +37,13 @@ def times(count: int) -> str:
     return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
 
 
+def ordinal(number: int) -> str:
+    """Words a position as ``1st``, ``2nd``, ``11th`` or ``21st``."""
+    if number % 100 in (11, 12, 13):
+        return f"{number:,}th"
+    return f"{number:,}" + {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
+
+
 def spelled(count: int) -> str:
     """A count in words up to ten, and in digits above."""
     words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")

@@ -64,7 +64,7 @@ def test_timeline_draws_a_restart_as_long_as_its_downtime() -> None:
         ),
         (
             'kind = "crash"\nnode = "v1"\nwhen = { event = "height", sequence = 12, count = 2 }',
-            "when height 12 at any node for the 2. time",
+            "when height 12 at any node for the 2nd time",
         ),
         (
             'kind = "late-start"\nnode = "v1"\nwhen = { event = "executed", sequence = 3 }',
@@ -76,6 +76,14 @@ def test_event_triggered_fault_shows_its_trigger_and_no_window(text: str, words:
     (line,) = planned(load_text(BASE + "[[faults]]\n" + text))
     assert line.trigger == words
     assert line.windows == ()
+
+
+@pytest.mark.parametrize("nth", ["3rd", "4th", "11th", "12th", "13th", "21st", "112th", "1,002nd"])
+def test_trigger_with_a_count_shows_it_as_an_english_ordinal(nth: str) -> None:
+    count = nth[:-2].replace(",", "")
+    fault = f'kind = "crash"\nnode = "v1"\nwhen = {{ event = "executed", count = {count} }}'
+    (line,) = planned(load_text(BASE + "[[faults]]\n" + fault))
+    assert line.trigger == f"when executed at any node for the {nth} time"
 
 
 @pytest.mark.parametrize(
