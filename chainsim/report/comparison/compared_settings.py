@@ -1,9 +1,12 @@
-"""Finds what was removed, added and changed between the scenarios of compared runs.
+"""Finds what was removed, added and changed between the scenarios of ``chainsim compare``.
+
+A *document* is a scenario as parsed TOML, and an *entry* is one table of an array, such as
+``faults[0]``. ``aligned`` matches the entries of the documents, ``edits_of`` sorts the differences,
+and ``describe`` writes them as sentences that begin with "Removed:", "Added:" or "Changed:".
 
 Removing a fault shifts the later ones, so positions don't identify faults. Two faults are the same
-if they have the same kind and targets; workloads and validators go by their kind and id.
-
-Faults keep their numbers from the first run.
+if they have the same kind and targets; workloads and validators go by their kind and id. Faults
+keep their numbers from the first run.
 """
 
 from __future__ import annotations
@@ -34,21 +37,25 @@ MATCHED: Final = ("faults", "workload", "validators", "observers")
 _FIELD_OF_ENTRY: Final = re.compile(rf"((?:{'|'.join(MATCHED)})\[\d+\])\.(.*)")
 
 Setting = tuple[str, ...]
-"""A path, followed by its value in each run."""
+"""A setting's path, followed by its value in each run: ``("faults[0].at", "3s", "5s")``."""
 
 
 def aligned(documents: Sequence[Raw]) -> list[Raw]:
-    """Copies of scenario documents in which matching entries have the same position. The entries
-    of the first keep theirs, added ones follow, and None stands for a missing one."""
+    """Returns copies of the documents in which matching entries have the same position.
+
+    The entries of the first document keep their positions, and added ones follow. None stands for
+    an entry that a document lacks.
+    """
     copies = [dict(document) for document in documents]
     for array in MATCHED:
         lists = [document.get(array, []) for document in documents]
         if not all(map(_is_array_of_tables, lists)):
             continue
         known: list[Raw] = []
-        orders = [_place(entries, known, is_fault=array == "faults") for entries in lists]
+        orders = [_positions(entries, known, is_fault=array == "faults") for entries in lists]
         shared = set(orders[0]).intersection(*orders)
-        # The order decides who leads first and what is drawn, so a new one must not be hidden.
+        # The order of entries decides which validator leads first and which random numbers are
+        # drawn. Aligning would hide a changed order, so it is added as a setting.
         is_reordered = len({tuple(filter(shared.__contains__, order)) for order in orders}) > 1
         for copy, entries, order in zip(copies, lists, orders, strict=True):
             by_place = dict(zip(order, entries, strict=True))
@@ -62,8 +69,8 @@ def _is_array_of_tables(value: object) -> bool:
     return isinstance(value, list) and all(isinstance(entry, dict) for entry in value)
 
 
-def _place(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
-    """The position of each entry's match in ``known``. An entry without one is appended to it."""
+def _positions(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
+    """Returns the position of each entry's match in ``known``, and appends unmatched entries."""
     candidates = []
     identities = [
         enumerate([_identity(entry, is_fault) for entry in side]) for side in (entries, known)
@@ -100,13 +107,13 @@ class Edits(NamedTuple):
     """The differences between aligned scenarios."""
 
     entries: dict[str, tuple[bool, ...]]
-    """By the path of each entry that some run lacks, whether each run has it."""
+    """Path of an entry that some run lacks -> for each run, whether it has the entry."""
     settings: list[Setting]
-    """The other differences."""
+    """The differing settings outside those entries, except ``CAPTIONS``."""
 
     @property
     def parts(self) -> set[str]:
-        """The paths of what differs; an entry stands for all its fields."""
+        """The paths of the differing entries and settings. An entry's fields count as one part."""
         return {*self.entries, *(_split(path)[0] for path, *_ in self.settings)}
 
 
@@ -115,14 +122,15 @@ def edits_of(settings: Sequence[Setting]) -> Edits:
     entries = {}
     for path, *texts in settings:
         entry, field = _split(path)
-        if field in ("kind", "id"):  # matched entries share these, so a run lacks this one
+        # Matched entries have the same kind and id, so a difference means that a run lacks one.
+        if field in ("kind", "id"):
             entries[entry] = tuple(text != ABSENT for text in texts)
     rest = [setting for setting in settings if _split(setting[0])[0] not in (*entries, *CAPTIONS)]
     return Edits(entries, rest)
 
 
 def _split(path: str) -> tuple[str, str]:
-    """The entry and the field of a path; outside the matched arrays, the field is empty."""
+    """Splits ``faults[0].at`` into ``faults[0]`` and ``at``. Other paths get an empty field."""
     match = _FIELD_OF_ENTRY.fullmatch(path)
     return (match[1], match[2]) if match else (path, "")
 
@@ -130,8 +138,11 @@ def _split(path: str) -> tuple[str, str]:
 def describe(
     edits: Edits, names: Sequence[str], wordings: Sequence[Settings], *, is_change: bool
 ) -> list[str]:
-    """Sentences without their full stops. ``is_change`` says that the second of two runs repeats
-    the first with other settings."""
+    """Describes the edits in sentences without full stops.
+
+    ``names`` and ``wordings`` have an item for each run; a wording formats that run's settings.
+    ``is_change`` says that the second of two runs repeats the first with other settings.
+    """
     groups: dict[str, list[str]] = {}
     for path, is_in_run in edits.entries.items():
         if is_change:
@@ -140,12 +151,13 @@ def describe(
             owners = [name for name, has_entry in zip(names, is_in_run, strict=True) if has_entry]
             heading = f"Only in {listed(owners)}:"
         groups.setdefault(heading, []).append(wordings[is_in_run.index(True)].entry(path))
-    lines = [f"{heading} {'; '.join(first_few(own))}" for heading, own in groups.items()]
+    lines = [f"{heading} {'; '.join(first_few(texts))}" for heading, texts in groups.items()]
 
     settings = [setting for setting in edits.settings if not _is_same_moment(setting, wordings)]
     if not (lines or settings):
         settings = edits.settings
-    words = [_setting(own, wordings, is_change=is_change) for own in settings[: MAX_SETTINGS + 1]]
+    named = settings[: MAX_SETTINGS + 1]  # one extra setting is named instead of counted
+    words = [_describe_setting(setting, wordings, is_change=is_change) for setting in named]
     if len(settings) > len(words):
         words[MAX_SETTINGS:] = [f"{len(settings) - MAX_SETTINGS:,} more settings"]
     if words:
@@ -157,19 +169,19 @@ def _is_same_moment(setting: Setting, wordings: Sequence[Settings]) -> bool:
     """Whether a setting is the same clock time in all runs. ``15h`` and 15:00 are half a second
     apart if the first day opens at 0.5 s, but the user has moved nothing."""
     path, *texts = setting
-    if not all(own.is_clock_time(path) for own in wordings):
+    if not all(run.is_clock_time(path) for run in wordings):
         return False
-    return len({own.moment(text) for own, text in zip(wordings, texts, strict=True)}) == 1
+    return len({run.moment(text) for run, text in zip(wordings, texts, strict=True)}) == 1
 
 
-def _setting(setting: Setting, wordings: Sequence[Settings], *, is_change: bool) -> str:
+def _describe_setting(setting: Setting, wordings: Sequence[Settings], *, is_change: bool) -> str:
     path, *texts = setting
     runs = list(zip(wordings, texts, strict=True))
-    name, *others = {own.name(path) for own, text in runs if text != ABSENT}
+    name, *others = {run.name(path) for run, text in runs if text != ABSENT}
     if others:  # the runs have different entries in this place
         name = Settings().name(path)
-    values = ["none" if text == ABSENT else own.value(path, text) for own, text in runs]
-    if len(set(values)) < len(set(texts)):
+    values = ["none" if text == ABSENT else run.value(path, text) for run, text in runs]
+    if len(set(values)) < len(set(texts)):  # formatting has made different values look equal
         values = texts
     return f"the {name} " + (
         f"from {' to '.join(values)}" if is_change else f"({' / '.join(values)})"

@@ -1,4 +1,9 @@
-"""Describes in plain language how runs differ in outcome and in settings."""
+"""Writes the plain-language summary with which ``chainsim compare`` begins.
+
+It says what money failed or was late in each run, which settings differ, and which figures differ.
+If the second of two runs repeats the first with other settings, it also says whether that helped.
+A run's *opening* is the few sentences that start its own summary and tell what happened in it.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +39,14 @@ from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
 
 BESIDE_MONEY: Final = ("time_down", "longest_wait")
-"""The only figures that the opening mentions if money was due."""
+"""The only figures that are compared in words if the runs had settlements."""
 
 ALIKE_US: Final = 100_000
 """Users don't notice smaller differences between durations."""
 
 YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
-"""The settings that change how harm is measured. An earlier end or a lower rate is no remedy."""
+"""The settings that change how losses are measured. If one differs, the change is not judged: an
+earlier end or a lower exchange rate shrinks the figures without improving anything."""
 
 
 def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
@@ -57,6 +63,7 @@ def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting])
 
 
 def _is_related(summaries: Sequence[RunSummary], edits: Edits) -> bool:
+    """Whether the runs have the same scenario name, or differ in only a few settings."""
     return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
 
 
@@ -67,8 +74,8 @@ def in_words(
     wordings: Sequence[Settings] = (),
     effect: Effect | None = None,
 ) -> str:
-    """Tells the result in money, the differing settings, their effect and the openings, in a line
-    each."""
+    """Returns the summary, with a line for each of: forks, the money that failed or was late, the
+    differing settings, their effect, the runs' openings, and the differing figures."""
     wordings = wordings or [Settings()] * len(names)
     edits = edits_of(settings)
     is_change = effect is not None
@@ -90,7 +97,7 @@ def in_words(
         lines.append("These are runs of different scenarios.")
     if contrasts := list(_contrasts(summaries)):
         runs = zip(names, *contrasts, strict=True)
-        lines.append("; ".join(f"{name}: {', '.join(own)}" for name, *own in runs) + ".")
+        lines.append("; ".join(f"{name}: {', '.join(parts)}" for name, *parts in runs) + ".")
     elif not money:
         lines.append("Users were served alike.")
     return "\n".join(filter(None, lines))
@@ -106,7 +113,7 @@ def _openings(
     """Yields the opening and the faults of the first run and, after a change, of the second."""
     for place in range(2 if is_change else 1):
         summary = summaries[place]
-        if summary.schedule:  # an opening is about faults, service and ledgers, which it lacks
+        if summary.schedule:  # a run without ledger and clients, which has no opening
             yield f"{names[place]}: {sentences(['the protocol ran alone', verdict(summary)])}"
             continue
         if summary.effective_faults or is_change:
@@ -127,23 +134,27 @@ def _safety(summary: RunSummary) -> str:
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
     """For each aspect in which the runs differ (holdings, or a figure that all recorded),
     yields one phrase per run. A violation of safety is mentioned even if all runs have it."""
-    is_like = has_like_money(summaries) and not any(it.money.count("failed") for it in summaries)
-    states = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
-    is_unsafe = any("safety" in outcome_of(it).violated for it in summaries)
-    if is_unsafe or (is_like and len(set(states)) > 1):
+    has_failures = any(run.money.count("failed") for run in summaries)
+    is_comparable = has_like_money(summaries) and not has_failures
+    states = [holdings(run) if run.has_assets else _safety(run) for run in summaries]
+    is_unsafe = any("safety" in outcome_of(run).violated for run in summaries)
+    if is_unsafe or (is_comparable and len(set(states)) > 1):
         yield states
     measured = [summary.measured for summary in summaries]
     has_money = any(run.money.totals for run in summaries)
     for name in BESIDE_MONEY if has_money else METRICS:
         metric = METRICS[name]
-        if metric.plain and all(name in own for own in measured):
-            figures = [own[name] for own in measured]
-            spread = max(it.value for it in figures) - min(it.value for it in figures)
+        if metric.plain and all(name in by_name for by_name in measured):
+            figures = [by_name[name] for by_name in measured]
+            spread = max(figure.value for figure in figures) - min(
+                figure.value for figure in figures
+            )
             if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
 def _same_settings(summaries: Sequence[RunSummary]) -> str:
+    """Returns the sentence for runs whose settings don't differ."""
     if len({summary.version for summary in summaries}) > 1:
         return "Different versions of chainsim ran the same scenario"
     return "The same scenario was run"

@@ -1,8 +1,11 @@
-"""Compares two or more recorded runs.
+"""Compares two or more recorded runs value by value, for ``chainsim compare``.
 
-It reads the files of the runs (summary, scenario, trace) and executes nothing. Values that depend
-on the machine (wall time, folder) are ignored. Two runs of the same scenario are also compared
-milestone by milestone, up to the first difference.
+It reads the files of the runs (summary, scenario, trace) and executes nothing. The result is a
+table with a row for each setting, figure, check and so on, and a column for each run. Values that
+depend on the machine (wall time, folder) are ignored.
+
+The traces of two runs of the same scenario are also compared, up to their first difference. Only
+*milestones* count: the trace records that a run's digest covers.
 """
 
 from __future__ import annotations
@@ -38,14 +41,15 @@ from chainsim.support.text.quantities import long_duration, seconds
 from scenarios.tables.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
-"""The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
+"""The fields that identify an item (an obligation, auction, bid or log row) in the lists of
+``summary.settlement``, so that the same item is compared across runs."""
 RELEASED_LABELS: Final = {
     "transactions_failed": "transactions failed",
     "finality_max": "finality max",
     "main_offered_rate": "offered rate of the main workload",
     "main_final_rate": "final rate of the main workload",
 }
-"""The earlier labels of figures."""
+"""Figure name -> its label in earlier releases, which ``--json`` keeps for existing programs."""
 MONEY: Final = "money"
 """The section with the totals of the table of settlements."""
 
@@ -66,7 +70,7 @@ class ComparedRow(msgspec.Struct, frozen=True):
     is_in_all: bool = True
     """False for a figure that some run lacks."""
     released_name: str = ""
-    """The earlier ``name``, if any, by which programs find the row in ``--json``."""
+    """The row's name in earlier releases, if it differs. Programs find it so in ``--json``."""
 
     @property
     def shown(self) -> tuple[str, ...]:
@@ -100,6 +104,7 @@ class Comparison(msgspec.Struct, frozen=True):
     runs: tuple[str, ...]
     rows: tuple[ComparedRow, ...]
     partings: tuple[Divergence, ...]
+    """For each later run of the first run's scenario, where its trace departs from the first."""
     words: str = ""
     """Plain-language summary; empty for equal runs in which no money failed or was late."""
     title: str = ""
@@ -121,13 +126,13 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
     documents = aligned([_scenario(folder) for folder in folders])
-    stated = [dict(_flat(it)) for it in documents]
+    stated = [dict(_flat(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
-    exact = map(compared_amounts.settings, (own.units for own in wordings), stated)
+    exact = map(compared_amounts.settings, (run.units for run in wordings), stated)
     settings = _rows("scenario", stated, list(exact))
     rows = [*_money(summaries), *_figures(summaries)]
     for section, values_of in SECTIONS.items():
-        readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
+        readable = [READABLE[section](run) for run in summaries] if section in READABLE else []
         rows += _rows(section, [values_of(summary) for summary in summaries], readable)
     rows += _identity(summaries)
     if len({summary.version for summary in summaries}) > 1:
@@ -136,9 +141,9 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     partings = tuple(_divergences(folders, summaries, names))
     title = " / ".join(dict.fromkeys(run.title or run.scenario for run in summaries))
     compared = Comparison(names, (*settings, *rows), partings, title=title)
-    # Equal runs need no words, unless the reader must know what went wrong in both.
-    has_losses = any(it.money.count("failed") + it.money.count("late") for it in summaries)
-    if compared.equal and not has_losses and not any(it.fork for it in summaries):
+    # Equal runs get no summary in words, unless they have losses or a fork to report.
+    has_losses = any(run.money.count("failed") + run.money.count("late") for run in summaries)
+    if compared.equal and not has_losses and not any(run.fork for run in summaries):
         return compared
     changed = [(row.name, *row.values) for row in settings if not row.equal]
     effect = change_between(summaries, changed)
@@ -156,30 +161,33 @@ def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
 
 
 def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
+    """Formats the step between two integers, like "+5 (+2.5 %)"; empty for any other values."""
     if len(values) != 2 or values[0] == values[1]:
         return ""
     first, second = values
     if type(first) is not int or type(second) is not int:
         return ""
-    by = second - first
-    sign = "+" if by > 0 else "-"
-    text = f"{sign}{show(abs(by))}"
+    step = second - first
+    sign = "+" if step > 0 else "-"
+    text = f"{sign}{show(abs(step))}"
     if first:
-        tenths = (abs(by) * 2000 // abs(first) + 1) // 2
+        # The change in tenths of a percent, rounded half up.
+        tenths = (abs(step) * 2000 // abs(first) + 1) // 2
         text += f" ({sign}{tenths // 10}.{tenths % 10} %)"
     return text
 
 
 def _rows(
-    section: str, found: Sequence[dict[str, str]], readable: Sequence[dict[str, str]]
+    section: str, raw: Sequence[dict[str, str]], readable: Sequence[dict[str, str]]
 ) -> list[ComparedRow]:
-    """Builds a comparison row for each quantity that any run has."""
+    """Builds a row for each quantity that any run has. ``raw`` and ``readable`` have a mapping from
+    name to text for each run; ``readable`` is empty if the raw texts are fit to show."""
 
     def values(runs: Sequence[dict[str, str]], name: str) -> tuple[str, ...]:
-        return tuple(it.get(name, ABSENT) for it in runs)
+        return tuple(run.get(name, ABSENT) for run in runs)
 
     return [
-        ComparedRow(section, it, values(found, it), "", values(readable, it)) for it in _keys(found)
+        ComparedRow(section, key, values(raw, key), "", values(readable, key)) for key in _keys(raw)
     ]
 
 
@@ -191,37 +199,39 @@ def _identity(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
 
 
 def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
-    """The checks that some version lacks, and that fail in no run."""
+    """Returns the checks that some run's version of chainsim lacks, and that fail in no run."""
     lines = [line for summary in summaries for line in summary.checks]
-    runs, failed = Counter(line.name for line in lines), {it.name for it in lines if not it.ok}
+    runs = Counter(line.name for line in lines)
+    failed = {line.name for line in lines if not line.ok}
     return {name for name, count in runs.items() if count < len(summaries)} - failed
 
 
 def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
-    """A row for each asset and outcome that any run has, and for each mean delay."""
-    found = [summary.money for summary in summaries] if has_like_money(summaries) else []
-    lines = [{line.asset: line for line in it.totals} for it in found]
+    """Yields a row for each asset and outcome (such as late) that any run has, and rows for mean
+    delays, urgent payments and intraday credit."""
+    runs = [summary.money for summary in summaries] if has_like_money(summaries) else []
+    lines = [{line.asset: line for line in money.totals} for money in runs]
     for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
-        parts = [own.get(asset, Line(asset=asset)).part(column) for own in lines]
+        parts = [by_asset.get(asset, Line(asset=asset)).part(column) for by_asset in lines]
         if any(parts):
             texts = tuple(
-                f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
-                for it, part in zip(found, parts, strict=True)
+                f"{wording.value(money, part, asset)} ({part.count:,})" if part else "0"
+                for money, part in zip(runs, parts, strict=True)
             )
             label, released = heading, ""
-            if column == "on_time" and not all(money.details.had_deadlines for money in found):
+            if column == "on_time" and not all(money.details.had_deadlines for money in runs):
                 label, released = "settled, not late", f"{asset} on time"
-            elif column == "failed" and any(money.blocked for money in found):
+            elif column == "failed" and any(money.blocked for money in runs):
                 label = "failed or blocked"
             yield ComparedRow(MONEY, f"{asset} {label}", texts, released_name=released)
     # A figure that an earlier release didn't record is no difference between the runs.
-    if all(money.total_harm for money in found):
-        delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]
+    if all(money.total_harm for money in runs):
+        delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(runs)]
         yield from _rows(MONEY, delays, [])
-    urgent = tuple(", ".join(wording.urgent(money)) for money in found)
+    urgent = tuple(", ".join(wording.urgent(money)) for money in runs)
     if any(urgent):
         yield ComparedRow(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
-    credit = tuple("; ".join(credit_wording.totals(money)) for money in found)
+    credit = tuple("; ".join(credit_wording.totals(money)) for money in runs)
     if any(credit):
         yield ComparedRow(MONEY, "intraday credit", tuple(words or "none" for words in credit))
 
@@ -236,24 +246,27 @@ def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
 
 
 def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
-    """The fields of the settlement, except those that describe the run without faults."""
-    found = msgspec.to_builtins(summary.settlement)
+    """Flattens ``summary.settlement``, without the fields on the same run without faults."""
+    document = msgspec.to_builtins(summary.settlement)
     if is_readable:
-        found = compared_amounts.settlement(found, Units(decimals=summary.obligations.decimals))
-    fields = _flat(found, keys=ITEM_KEYS)
+        document = compared_amounts.settlement(
+            document, Units(decimals=summary.obligations.decimals)
+        )
+    fields = _flat(document, keys=ITEM_KEYS)
     return {path: value for path, value in fields if "].baseline." not in path}
 
 
 def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
-        figures = [found.get(name) for found in measured]
+        figures = [by_name.get(name) for by_name in measured]
         if metric.is_listed and not metric.per_asset and any(figures):
             texts = tuple(
                 ABSENT if figure is None else f"{figure}{bound_note(name, summary.faults)}"
                 for figure, summary in zip(figures, summaries, strict=True)
             )
-            exact = [None if it is None or it.at_least else it.value for it in figures]
+            # No change is computed from a figure that is only a lower bound.
+            exact = [None if fig is None or fig.at_least else fig.value for fig in figures]
             yield ComparedRow(
                 "figures",
                 metric.label,
@@ -288,8 +301,12 @@ def _checks(summary: RunSummary) -> dict[str, str]:
 
 
 def _expectations(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
-    lines = ((it, it.shown if is_readable else it) for it in summary.expectations if it.applicable)
-    return {it.name: _verdict(it.is_met, f"{side.wanted}, got {side.got}") for it, side in lines}
+    applicable = (line for line in summary.expectations if line.applicable)
+    pairs = ((line, line.shown if is_readable else line) for line in applicable)
+    return {
+        line.name: _verdict(line.is_met, f"{texts.wanted}, got {texts.got}")
+        for line, texts in pairs
+    }
 
 
 def _verdict(ok: bool, detail: str) -> str:
@@ -297,6 +314,7 @@ def _verdict(ok: bool, detail: str) -> str:
 
 
 def _validators(summary: RunSummary) -> dict[str, str]:
+    """Returns each node's state at the end of the run, like "height 12, view 1" or "down"."""
     return {
         node.id: (f"height {node.height}, view {node.view}" if node.up else "")
         + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
@@ -352,14 +370,17 @@ def _labelled(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, 
         if label := " ".join(str(fields[key]) for key in keys if fields.get(key)):
             seen[label] += 1
             label += f" ({seen[label]})" if seen[label] > 1 else ""
-            yield label, {name: it for name, it in fields.items() if name not in keys and it != ""}
+            yield (
+                label,
+                {name: val for name, val in fields.items() if name not in keys and val != ""},
+            )
         else:
             yield str(position), item
 
 
-def _keys(found: Any) -> list[str]:
+def _keys(mappings: Any) -> list[str]:
     """The keys of all mappings, in order of first appearance."""
-    return list(dict.fromkeys(name for values in found for name in values))
+    return list(dict.fromkeys(name for values in mappings for name in values))
 
 
 def _divergences(

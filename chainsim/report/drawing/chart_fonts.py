@@ -1,4 +1,8 @@
-"""Finds installed fonts for the characters that Matplotlib's own font lacks, such as Chinese."""
+"""Finds installed fonts for the characters that Matplotlib's own font lacks, such as Chinese.
+
+``add_fallbacks`` is called on a figure before it is saved. Characters that no font has are
+collected, and ``reporting_missing`` gives the user one warning about them.
+"""
 
 from __future__ import annotations
 
@@ -18,14 +22,16 @@ MAX_SHOWN: Final = 8
 
 _REGULAR_WEIGHT: Final = 400
 _NONCHARACTER: Final = "\ufdd0"
-"""Only a font of last resort, which draws a box for every character, has this one."""
+"""A code point that is no character. Only a placeholder font, which draws a box for everything,
+has a glyph for it, so it identifies such fonts."""
 
 _missing: Final = ContextVar[set[str]]("missing")
+"""The characters without a font, collected within the current ``reporting_missing`` block."""
 
 
 @contextmanager
 def reporting_missing(warn: Callable[[str], None]) -> Iterator[None]:
-    """Replaces Matplotlib's warning for each missing glyph by one for all charts of the block."""
+    """Replaces Matplotlib's warning for each missing glyph by one call of ``warn`` at the end."""
     missing: set[str] = set()
     token = _missing.set(missing)
     try:
@@ -44,7 +50,8 @@ def reporting_missing(warn: Callable[[str], None]) -> Iterator[None]:
 
 def add_fallbacks(figure: Figure) -> None:
     """Gives the texts of a figure the further fonts that their characters need."""
-    ticks = [label for axes in figure.axes for label in axes.get_xticklabels()]  # made on demand
+    # Tick labels are created on demand, so ``findobj`` alone would miss them.
+    ticks = [label for axes in figure.axes for label in axes.get_xticklabels()]
     texts = {*ticks, *figure.findobj(Text)}
     missing = {char for text in texts for char in text.get_text() if char.isprintable()}
     missing -= _covered(font_manager.findfont(FontProperties()), missing)

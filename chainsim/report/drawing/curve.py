@@ -1,5 +1,8 @@
 """Draws the value settled during a day as inline SVG, which needs no script or style sheet.
 
+The chart has two rising lines: the run, and its *baseline* (the same run without faults). The gap
+between them is the value that the faults *held up*. Amounts are in minor units, such as cents.
+
 Horizontal positions are percentages, so the chart fits any width while its text keeps its size.
 The legend is HTML, so a label of any length wraps instead of covering the lines.
 """
@@ -29,8 +32,8 @@ _MAX_TICKS: Final = 5
 def curve_figure(
     money: Settlements, asset: str, clock: Clock, label: str, *, cause: str = "the outage"
 ) -> Markup:
-    """A heading and the chart for ``asset``; empty if the run recorded no curve for it.
-    ``label`` is plain text that names the run, and ``cause`` is what the baseline lacks."""
+    """Returns a heading and the chart for ``asset``; empty if the run recorded no curve for it.
+    ``label`` is plain text that names the run, and ``cause`` names its faults in the legend."""
     curve = money.curve(asset)
     if curve is None:
         return Markup()
@@ -44,7 +47,7 @@ def curve_figure(
     def y(minor: int) -> float:
         return round(_BOTTOM_PX - (_BOTTOM_PX - _TOP_PX) * minor / highest, 1)
 
-    # A market that closes at midnight does so a microsecond after the day's last point.
+    # Mark the market's close. A close at midnight lies a microsecond after the day's last point.
     close = None
     if curve.close_us is not None and curve.close_us <= last.at_us + 1:
         close = x(curve.close_us)
@@ -71,6 +74,7 @@ def curve_figure(
 
 
 def _held_up(money: Settlements, curve: Curve) -> str:
+    """Returns the label for the largest value that the faults kept waiting at one time."""
     hold_up = money.hold_up(curve.asset)
     if hold_up is None or not hold_up.value_held_up:
         return "nothing held up"
@@ -80,14 +84,14 @@ def _held_up(money: Settlements, curve: Curve) -> str:
 
 
 def _levels(highest: int) -> range:
-    """Round amounts from zero up to ``highest``."""
+    """Returns the ticks of the amount axis: round amounts from zero up to ``highest``."""
     power = 10 ** max(0, len(str(highest)) - 2)
     steps = (factor * power for factor in (1, 2, 5, 10, 20))
     return range(0, highest + 1, next(step for step in steps if highest // step < _MAX_TICKS))
 
 
 def _times(from_us: int, to_us: int) -> range:
-    """Times at round intervals from the start of the curve."""
+    """Returns the ticks of the time axis, at a round interval from the start of the curve."""
     steps_us = [minutes * MINUTE_US for minutes in _STEPS_IN_MINUTES]
     fitting_us = (step_us for step_us in steps_us if (to_us - from_us) // step_us < _MAX_TICKS)
     return range(from_us, to_us + 1, next(fitting_us, steps_us[-1]))

@@ -1,4 +1,8 @@
-"""Shared styling of figures: colour-blind-safe colours, each paired with a dash or hatch."""
+"""The colours and Bokeh helpers that all charts of the HTML report share.
+
+The colours are safe for colour-blind readers, and each is paired with a dash or hatch. Helpers take
+the Bokeh figure that they draw on as ``drawn``.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +61,7 @@ STATES: Final[dict[State, str]] = {
     "no-leader": "#7a1f5c",
     "no-quorum": "#a8001d",
 }
+"""The colour of each state of the network's service."""
 FAULT: Final = {"fill_color": RED, "fill_alpha": 0.05, "hatch_pattern": "/", "hatch_color": RED}
 
 FONT: Final = "system-ui, sans-serif"
@@ -129,6 +134,7 @@ def plot(height: int, label: str, **options: Any) -> Any:
 
 
 def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
+    # ``runClock``, in the formatters of this module, is an object that page.js defines.
     """An empty figure whose x axis is the run's virtual time in seconds. That time may skip closed
     days, so it is no datetime axis; ``page.js`` adds the dates as labels."""
     if "x_range" not in options:
@@ -138,6 +144,7 @@ def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
     drawn = plot(height, label, **options)
     drawn.xaxis.formatter = CustomJSTickFormatter(code="return runClock.tick(index, ticks)")
     if summary.clock.is_real:
+        # The axis shows clock times, so put ticks at round seconds, minutes, hours and days.
         drawn.xaxis.ticker = CompositeTicker(
             tickers=[
                 AdaptiveTicker(max_interval=0.5),
@@ -152,30 +159,30 @@ def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
 
 
 def time_unit(us: float) -> tuple[str, int]:
-    """The name and the microseconds of the unit for an axis of durations up to ``us``."""
+    """Returns (name, length in µs) of the largest unit that fits at least three times in ``us``."""
     units = (("hours", HOUR_US), ("minutes", MINUTE_US), ("seconds", SECOND_US))
     return next((unit for unit in units if us >= 3 * unit[1]), ("ms", 1000))
 
 
 def legend(drawn: Any) -> None:
     """Puts the legend above the plot; clicking an entry hides its series."""
-    found = drawn.legend
-    found.location = "left"
-    found.orientation = "horizontal"
-    found.click_policy = "hide"
-    found.border_line_color = None
-    found.label_text_font = FONT
-    found.label_text_font_size = "12px"
-    found.label_text_color = INK
-    found.padding = 0
-    found.spacing = 14
-    found.margin = 2
-    found.ncols = 8
-    drawn.add_layout(found[0], "above")
+    legends = drawn.legend
+    legends.location = "left"
+    legends.orientation = "horizontal"
+    legends.click_policy = "hide"
+    legends.border_line_color = None
+    legends.label_text_font = FONT
+    legends.label_text_font_size = "12px"
+    legends.label_text_color = INK
+    legends.padding = 0
+    legends.spacing = 14
+    legends.margin = 2
+    legends.ncols = 8
+    drawn.add_layout(legends[0], "above")
 
 
 def longest(intervals: list[Any]) -> list[Any]:
-    """Drops the shortest of the (_, start, end, …) intervals if there are too many to draw."""
+    """Returns the ``MAX_BOXES`` longest of the (label, start, end, …) intervals, in their order."""
     if len(intervals) <= MAX_BOXES:
         return intervals
     order = sorted(range(len(intervals)), key=lambda n: intervals[n][1] - intervals[n][2])
@@ -201,7 +208,7 @@ def steps(drawn: Any, x: Any, y: Any, label: str, colour: str, dash: str, **opti
 
 def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
     """Labels the y axis with a node for each row, as far as they fit."""
-    step = -(-len(nodes) * 14 // 560)
+    step = -(-len(nodes) * 14 // 560)  # rounded up; a label takes 14 of about 560 pixels
     drawn.yaxis.ticker = FixedTicker(ticks=list(range(0, len(nodes), step)))
     drawn.yaxis.major_label_overrides = dict(enumerate(nodes))
     drawn.grid.grid_line_color = None

@@ -1,4 +1,7 @@
-"""Loads the templates of HTML pages. It needs no library of the extra ``report``."""
+"""Loads the Jinja templates, style sheets and scripts of chainsim's HTML pages.
+
+It imports neither Bokeh nor Matplotlib, so it works without the optional extra ``report``.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +16,10 @@ from chainsim.support.text.prose import listed
 
 @cache
 def environment(*packages: str) -> Environment:
-    """The templates in the ``assets`` of these packages and of this one. Values are escaped unless
-    they are marked as safe."""
+    """Returns a Jinja environment for the ``assets`` folders of ``packages`` and of the report.
+
+    Values are HTML-escaped and stripped of control characters, unless they are ``Markup``.
+    """
     loaders = [PackageLoader(package, "assets") for package in (*packages, "chainsim.report")]
     templates = Environment(
         loader=ChoiceLoader(loaders),

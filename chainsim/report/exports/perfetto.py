@@ -77,11 +77,14 @@ def _names(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _meta(pid: int, tid: int, what: str, value: str | int) -> Event:
+    """Builds a metadata event, which gives a process or a thread its name or position."""
     argument = "sort_index" if what.endswith("sort_index") else "name"
     return {"ph": "M", "pid": pid, "tid": tid, "name": what, "args": {argument: value}}
 
 
 def _event(phase: str, pid: int, tid: int, at_us: int, **fields: Any) -> Event:
+    """Builds an event. The format's phases are X (slice), i (instant), C (counter), and b and e
+    (begin and end of an asynchronous event)."""
     return {"ph": phase, "pid": pid, "tid": tid, "ts": at_us, **fields}
 
 
@@ -116,6 +119,7 @@ def _outages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _moments(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+    """Yields an instant event for each notable event, such as a view change or a violation."""
     for moment in observed.timeline.moments:
         if moment.node in processes:
             yield _instant(processes[moment.node], moment.at_us, moment.text, moment.kind)
@@ -138,6 +142,7 @@ def _blocks(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+    """Yields a slice for each CPU task, named by the work done in it."""
     by_node: dict[str, list[Any]] = {}
     for record in observed.workload.slices:
         by_node.setdefault(record.node, []).append(record)
@@ -145,6 +150,7 @@ def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
         pid = processes.get(node)
         if pid is None:
             continue
+        # The start of the following task; for the last one, a time that is never reached.
         starts = [*(record.at_us for record in records[1:]), 1 << 62]
         for record, next_us in zip(records, starts, strict=True):
             counts = {
@@ -159,6 +165,8 @@ def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _messages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+    """Yields a slice for each send or broadcast, followed by the slices of its arrivals."""
+    # A ``Flight`` is one message to one receiver. Those of a broadcast share this key.
     bursts: dict[tuple[str, int, int], list[Flight]] = {}
     for flight in observed.messages.flights.values():
         bursts.setdefault((flight.sender, flight.sent_us, flight.content), []).append(flight)
@@ -177,6 +185,7 @@ def _messages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
 
 
 def _ends(flight: Flight, flow: str, processes: dict[str, int]) -> Iterator[Event]:
+    """Yields a slice on the receiver's track for a message's arrival or loss, and any duplicate."""
     if flight.ended_us < 0:
         return  # still under way when the run ended
     for at_us in (flight.ended_us, *flight.copies):

@@ -1,6 +1,8 @@
 """Slide-sized charts of throughput and waiting times, for one run or several side by side.
 
-Each chart has a one-sentence caption. Matplotlib draws them, so no browser is needed.
+The three charts show requests answered per second, the longest wait over time, and the share of
+requests answered within a given wait. Each has a one-sentence caption. Matplotlib draws them, so no
+browser is needed.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from scenarios.values.units import SECOND_US
 SIZE: Final = (10, 5.6)
 """Figure size in inches, 16:9."""
 BINS: Final = 60
+"""The number of equal time bins into which a run is divided."""
 DASHES: Final = ("-", "--", "-.", ":")
 MAX_SHADED: Final = 4
 """Limit on the faults shaded in a chart."""
@@ -76,14 +79,14 @@ def write(runs: Sequence[Run], target: Path) -> list[Path]:
     if target.suffix.lower() == ".pdf":
         figure_files.write_pages([chart.figure for chart in drawn], target)
         return [target]
-    found = [target.with_name(f"{target.stem}-{chart.name}{target.suffix}") for chart in drawn]
-    for chart, path in zip(drawn, found, strict=True):
+    paths = [target.with_name(f"{target.stem}-{chart.name}{target.suffix}") for chart in drawn]
+    for chart, path in zip(drawn, paths, strict=True):
         figure_files.write(chart.figure, path)
-    return found
+    return paths
 
 
 def _chart(name: str, runs: Sequence[Run]) -> Chart:
-    draw, say = CHARTS[name]
+    draw, caption = CHARTS[name]
     figure = Figure(figsize=SIZE, layout="constrained")
     axes = figure.subplots()
     draw(axes, runs)
@@ -92,10 +95,10 @@ def _chart(name: str, runs: Sequence[Run]) -> Chart:
     axes.spines[["top", "right"]].set_visible(False)
     axes.legend(frameon=False, loc="upper left", bbox_to_anchor=(0, -0.12), ncols=2)
     if len(runs) == 1:
-        sentence = say(runs[0].summary)
+        sentence = caption(runs[0].summary)
         sentence = f"{sentence[0].upper()}{sentence[1:]}"
     else:
-        sentence = "; ".join(f"{run.label}: {say(run.summary)}" for run in runs)
+        sentence = "; ".join(f"{run.label}: {caption(run.summary)}" for run in runs)
     return Chart(name, f"{sentence}.", figure)
 
 
@@ -108,14 +111,15 @@ def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any
 
 def _over_time(axes: Any, runs: Sequence[Run]) -> int:
     """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
-    span_us = max(1, *(run.summary.virtual_time_us for run in runs))  # steps may take no time
+    span_us = max(1, *(run.summary.virtual_time_us for run in runs))  # a run may take no time
     axes.set_xlim(0, span_us / SECOND_US)
     clock = max(runs, key=lambda run: run.summary.virtual_time_us).summary.clock
     if clock.first and all(run.summary.clock.date(span_us) == clock.date(span_us) for run in runs):
+        # All runs have the same dates, so the axis can show dates and clock times.
         axes.xaxis.set_major_formatter(lambda at_s, _: _tick(clock, round(at_s * SECOND_US)))
-        if clock.is_real:
+        if clock.is_real:  # days last 24 hours, so put the ticks at round clock times
             least_s = span_us // (MAX_TICKS * SECOND_US) + 1
-            days_s = -(-least_s // 86_400) * 86_400
+            days_s = -(-least_s // 86_400) * 86_400  # rounded up to whole days
             step_s = next((step for step in CLOCK_STEPS_S if step >= least_s), days_s)
             first_us = clock.timetable.time_on(clock.first) % (step_s * SECOND_US)
             ticks_us = range(first_us, span_us + 1, step_s * SECOND_US)
@@ -147,13 +151,14 @@ def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], lis
 
 
 def _rates(axes: Any, runs: Sequence[Run]) -> None:
+    """Draws the answers per second and, for a single run, the requests per second."""
     bin_us = _over_time(axes, runs)
     for run, look in _lines(runs, "answered"):
         wanted, answered = [0.0] * BINS, [0.0] * BINS
-        for one in run.requests.rows:
-            wanted[min(one.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
-            if one.final_us is not None:
-                answered[min(one.final_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+        for row in run.requests.rows:
+            wanted[min(row.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+            if row.final_us is not None:
+                answered[min(row.final_us // bin_us, BINS - 1)] += SECOND_US / bin_us
         axes.step(*_step_points(bin_us, answered), where="post", **look)
         if len(runs) == 1:
             axes.step(
@@ -163,6 +168,7 @@ def _rates(axes: Any, runs: Sequence[Run]) -> None:
 
 
 def _waits(axes: Any, runs: Sequence[Run]) -> None:
+    """Draws the longest wait among the requests that were due in each time bin."""
     bin_us = _over_time(axes, runs)
     waits_us = (run.requests.wait_us(row) for run in runs for row in run.requests.rows)
     unit, unit_us = time_unit(max(waits_us, default=0))
@@ -176,6 +182,7 @@ def _waits(axes: Any, runs: Sequence[Run]) -> None:
 
 
 def _shares(axes: Any, runs: Sequence[Run]) -> None:
+    """Draws the cumulative share of requests that were answered within each waiting time."""
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
     for run, look in _lines(runs, "answered"):
         took = run.requests.finalities_us
@@ -192,12 +199,12 @@ def _shares(axes: Any, runs: Sequence[Run]) -> None:
     axes.set_ylabel("% of all transactions answered")
 
 
-def _say_rates(summary: RunSummary) -> str:
+def _rates_caption(summary: RunSummary) -> str:
     work = summary.transactions
     return f"{work.final:,} of {max(work.offered, work.submitted):,} transactions were answered"
 
 
-def _say_shares(summary: RunSummary) -> str:
+def _shares_caption(summary: RunSummary) -> str:
     median = summary.measured.get("finality_p50")
     return f"{median} {median.metric.plain}" if median else "no transaction was answered"
 
@@ -205,8 +212,8 @@ def _say_shares(summary: RunSummary) -> str:
 CHARTS: Final[
     dict[str, tuple[Callable[[Any, Sequence[Run]], None], Callable[[RunSummary], str]]]
 ] = {
-    "answers": (_rates, _say_rates),
+    "answers": (_rates, _rates_caption),
     "waits": (_waits, longest_wait),
-    "shares": (_shares, _say_shares),
+    "shares": (_shares, _shares_caption),
 }
 """(drawing function, caption function) by chart name."""

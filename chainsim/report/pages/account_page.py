@@ -1,4 +1,9 @@
-"""The report of a run of the protocol alone: its account, beside a diagram of the same lines."""
+"""Renders the HTML report of a run of the consensus protocol alone, without ledger and clients.
+
+The page shows the run's *account*: a list of lines such as "v1 and v2 send a vote". Beside it is a
+diagram with a vertical *lane* for each node, on which each line has its marks and arrows. A
+Byzantine validator may have a *twin*, a second process with its key, which gets its own lane.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +32,8 @@ SYMBOLS: Final = {
     "decide": "★",
     "note": "¶",
 }
-"""The mark of each action on the lanes of its nodes."""
+"""The mark for each kind of line. "token" hands a node something to propose, "late" is a late
+arrival, "lie" a forged message, and "reset" a reset connection."""
 
 
 class AccountRow(NamedTuple):
@@ -37,14 +43,18 @@ class AccountRow(NamedTuple):
     sentence: str
     action: str
     actors: list[int]
+    """The lanes of the nodes that act."""
     arrows: list[tuple[int, int]]
+    """The (sender, receiver) lanes of each delivered message."""
     missed: list[int]
+    """The lanes of the nodes that never got the message."""
 
 
 def account_page(summary: RunSummary, run: ScheduleRun) -> str:
-    """A page that opens offline."""
+    """Returns the report as one HTML page that needs no other file."""
     named = {node for line in run.account for node in line.nodes}
     named |= {arrival.node for line in run.account for arrival in line.arrivals}
+    # Every validator has a lane, but its twin only if the account mentions it.
     lanes = [
         name for id_ in summary.views for name in (id_, id_ + TWIN) if name == id_ or name in named
     ]

@@ -1,4 +1,8 @@
-"""The background of the space-time diagram: lanes, primaries, faults, outages."""
+"""Draws the background of the report's space-time diagram: leaders, faults and outages.
+
+In that diagram, time runs to the right, and each node has a horizontal *lane*, between which the
+messages are drawn. ``main`` is its Bokeh figure, and ``observed`` holds the data of the run.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +17,7 @@ from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]
+"""A labelled rectangle, with the fields of ``COLUMNS``. Left and right are in seconds."""
 COLUMNS: Final = ("text", "left", "right", "top", "bottom")
 
 
@@ -22,7 +27,10 @@ def lanes_of(observed: Observed) -> dict[str, int]:
     count = len(observed.validators)
     lanes: dict[str, int] = {}
     for number, node in enumerate(observed.nodes):
-        lanes[node] = lanes[node[:-1]] + 1 if node.endswith("'") else number + min(number, count)
+        if node.endswith("'"):  # v1' is the twin of v1
+            lanes[node] = lanes[node[:-1]] + 1
+        else:
+            lanes[node] = number + min(number, count)
     return lanes
 
 
@@ -40,11 +48,11 @@ def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) 
 
 def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Draws a band on each leader's lane, from the start of its view to the start of the next."""
-    every = observed.timeline.history.leads
-    ends = [*(seconds(lead.at_us) for lead in every[1:]), span_s]
+    leads = observed.timeline.history.leads
+    ends = [*(seconds(lead.at_us) for lead in leads[1:]), span_s]
     boxes = [
         (_leader_label(lead, observed.protocol), seconds(lead.at_us), end, y - 0.45, y + 0.45)
-        for lead, end in zip(every, ends, strict=True)
+        for lead, end in zip(leads, ends, strict=True)
         if (y := lanes.get(lead.node)) is not None
     ]
     _draw(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
@@ -84,7 +92,8 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
 
 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
-    """Hatches each fault's period behind a chart, up to y = ``top``; returns the named faults."""
+    """Hatches each fault's period behind any chart over time, up to y = ``top``. Returns the boxes,
+    so that the caller can label them."""
     names, end_us = observed.names, observed.summary.virtual_time_us
     boxes: list[Box] = []
     for fault in drawn_faults(observed.summary):

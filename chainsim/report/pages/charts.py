@@ -1,4 +1,8 @@
-"""Figures of the chain over time: waits, views and heights, finality, throughput."""
+"""Draws the HTML report's Bokeh charts of waits, heights and views, finality, and throughput.
+
+Each public function takes the data of a run (``Observed``) and returns a figure for ``page``. A
+request's *finality* is the time that it took to become final.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +39,7 @@ IMPAIRMENTS: Final[dict[str, tuple[State, ...]]] = {
     "slow service": ("saturated",),
     "service unknown": ("unknown",),
 }
+"""Legend label -> the states of the network's service that are shaded under it."""
 MARKERS: Final = {
     "answered": ("circle", style.BLUE),
     "refused": ("x", style.VERMILION),
@@ -48,28 +53,37 @@ def waits(observed: Observed) -> Any:
     rows = sorted(requests.rows, key=requests.wait_us)
     longest_us = max(1000, requests.wait_us(rows[-1]) if rows else 0)
     if len(rows) > MAX_DOTS:
+        # A quarter of the dots are the slowest requests, and the rest are an even sample.
         rows = [*requests.rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *rows[-MAX_DOTS // 4 :]]
     unit, unit_us = style.time_unit(longest_us)
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(230, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
-    start_up = [it for it in summary.service.outages() if it.is_start_up(summary.faults)]
-    impaired = [it for it in impaired if not any(it in one.periods for one in start_up)]
+    # The time in which the network first starts up is not shaded as an outage.
+    start_up = [
+        outage for outage in summary.service.outages() if outage.is_start_up(summary.faults)
+    ]
+    impaired = [span for span in impaired if not any(span in outage.periods for outage in start_up)]
     for label, states in IMPAIRMENTS.items():
-        if spans := [(it.from_us, it.until_us) for it in impaired if it.state in states]:
+        if spans := [(span.from_us, span.until_us) for span in impaired if span.state in states]:
             left, right, colour = *(np.array(spans).T / 1e6), style.STATES[states[-1]]
             drawn.quad(left, right, top, 0, color=colour, alpha=0.2, legend_label=label)
     if hours := summary.service.hours:
+        # Taken in pairs, these edges are the gaps between the market's opening hours.
         edges = [0, *chain(*hours.periods(0, summary.virtual_time_us)), summary.virtual_time_us]
         left, right = np.array(edges).reshape(-1, 2).T / 1e6
         drawn.quad(left, right, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
-        starts_us = [it.from_us for it in impaired] + [it.from_us for it in summary.faults]
+        # Start the axis shortly before the first opening, impairment or fault.
+        starts_us = [span.from_us for span in impaired] + [
+            fault.from_us for fault in summary.faults
+        ]
         drawn.x_range.start = 0.9 * seconds(min([edges[1] if edges[2:] else 0, *starts_us]))
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
-    if times := [seconds(us) for it in impaired for us in (it.from_us, it.until_us)]:
+    if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:
         times += [time for box in faults for time in box[1:3]]
         _focus(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
     for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
+        # A fault in the right half is labelled leftwards from its end, to stay inside the chart.
         is_late = left + right > drawn.x_range.start + drawn.x_range.end
         side = {"text_align": "right", "x_offset": -4} if is_late else {}
         x, y = right if is_late else left, top * (0.95 - 0.085 * number)
@@ -77,7 +91,9 @@ def waits(observed: Observed) -> Any:
     answered, refused, unanswered = MARKERS
     dots = defaultdict(list)
     for row in rows:
-        label = unanswered if row.open else answered if row.code in ("OK", "REPEAT") else refused
+        label = answered if row.code in ("OK", "REPEAT") else refused
+        if row.open:
+            label = unanswered
         dots[label].append((seconds(row.due_us), requests.wait_us(row) / unit_us))
     for label, (marker, colour) in MARKERS.items():
         if dots[label]:
@@ -113,6 +129,7 @@ def heights(observed: Observed) -> Any:
 
 
 def _steps(points: list[tuple[int, int]], end_us: int) -> tuple[list[float], list[int]]:
+    """Thins (time, height) points, and extends them to ``end_us``; returns seconds and heights."""
     every = -(-len(points) // MAX_POINTS)
     kept = [*points[::every], *points[-1:]]
     times = [seconds(at_us) for at_us, _ in kept]
@@ -151,7 +168,7 @@ def _views(observed: Observed, x_range: Range1d) -> Any:
         place = (nodes.index(node), seconds(at_us), seconds(end_us))
         text = say(f"view {view}" if active else f"waits for view {view}")
         colour = style.SERIES[view % len(style.SERIES)]
-        rows.append((*place, text, str(view), " " if active else "/", colour))
+        rows.append((*place, text, str(view), " " if active else "/", colour))  # "/" is a hatch
     drawn = style.timed(
         min(70 + 22 * len(nodes), 600),
         say("view"),
@@ -215,10 +232,10 @@ def finality(observed: Observed) -> Any:
 def throughput(observed: Observed) -> Any:
     """Plots offered, sent and final requests per second, or per hour if they are rare."""
     work, rows = observed.workload, observed.requests.rows
-    is_rare = 10 * len(rows) < seconds(observed.summary.virtual_time_us)
+    is_rare = 10 * len(rows) < seconds(observed.summary.virtual_time_us)  # under 1 in 10 s
     unit, unit_s = ("hour", 3600) if is_rare else ("second", 1)
     drawn = style.timed(210, f"requests per {unit}", observed.summary, name="throughput")
-    # Merge bins to a readable width, because single bins are mostly empty.
+    # Merge the time bins into at most 80, because single bins are mostly empty.
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge
     curves = [

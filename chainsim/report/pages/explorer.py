@@ -1,12 +1,13 @@
-"""Selects the screens of ``chainsim show`` that the report's explorer embeds.
+"""Selects the content of the block explorer that is embedded in a run's HTML report.
 
-The page's script only lays out and searches these screens, and words only the search's results.
-Each kind of screen is added in the order of its interest, until its share of the size is used.
+A *screen* is what ``chainsim show`` prints about one block, transaction, account or list. The
+report works offline, so its screens are rendered in advance, and its script only lays them out and
+searches them. The search takes a height, a hash prefix, ``bank-a#3``, a reference, a name, or words
+such as ``pays bank-b``.
 
-The explorer adds at most 1 MB to the report, and is not printed.
-
-It verifies nothing, and says how much of a large run it includes. Its search takes a height, a hash
-prefix, ``bank-a#3``, a reference, a name, or words such as ``pays bank-b``.
+The explorer adds at most 1 MB to the report. Each kind of screen has a share of that size, which is
+filled with the most interesting screens first; a note says what is left out. The explorer verifies
+nothing, and doesn't appear in a printout.
 """
 
 from __future__ import annotations
@@ -45,20 +46,21 @@ SHARES: Final = {
 MAX_ROWS: Final = 100
 """The number of rows to which a screen's tables are cut."""
 MAX_RANGE: Final = 1_000
-"""The rows of a range of blocks, which exceed the number of blocks that fit their share."""
+"""The row limit for a list of blocks. It exceeds the number of block screens that fit."""
 MAX_FEATURED: Final = 200
-"""The number of refused, of slowest and of otherwise unsettled transactions that go first."""
+"""The number of refused, of slowest and of unsettled transactions that are *featured*: embedded
+before all others."""
 MAX_LIVES: Final = 2_000
-"""The number of transactions whose lives are read, which limits the time."""
+"""The most transactions whose history is read from the database, which limits the time taken."""
 LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets", "programme")
 HOME: Final = "block blocks"
-"""The name of the first screen, which no party or asset can shadow."""
+"""The name of the first screen, chosen so that no party or asset can have the same name."""
 
 S = TypeVar("S", bound=values.Shown)
 
 
 class ExplorerPage(NamedTuple):
-    """A screen with the names that open it. ``Chain.find`` takes the first for the same value."""
+    """A screen with the names that open it. ``chainsim show`` accepts the first name too."""
 
     names: tuple[str, ...]
     aliases: tuple[str, ...]
@@ -68,7 +70,7 @@ class ExplorerPage(NamedTuple):
 
 
 class Explorer:
-    """The pages of one chain. Raises ``Refused`` if the chain is unreadable."""
+    """The embedded pages of one chain. Raises ``Refused`` if the chain is unreadable."""
 
     def __init__(self, source: Source) -> None:
         with source.reading():
@@ -78,6 +80,7 @@ class Explorer:
             has_rows = {"parties": bool(source.parties), "assets": bool(assets)}
         self._chain: Final = Chain(source)
         self._cut: Final[list[str]] = []
+        """A phrase such as "40 of 900 blocks" for each kind of screen that didn't fit in full."""
         home = self._chain.blocks.screen()
         self.pages: Final = [ExplorerPage((HOME, "blocks"), (), "", home)]
         suggested = {cell.target for cell in links(home)}
@@ -111,7 +114,8 @@ class Explorer:
         )
 
     def _add(self, kind: str, names: list[Link], read: Iterable[S]) -> list[S]:
-        """Add pages until the share of their kind is used, and return their values."""
+        """Adds a page for each name and its value in ``read``, until the share of ``kind`` is used.
+        Returns the values that were added."""
         compressor, size = zlib.compressobj(), 0
         added = []
         for name, value in zip(names, read, strict=True):
@@ -125,7 +129,7 @@ class Explorer:
         return added
 
     def _add_named(self, kind: str, names: list[Link]) -> list[values.Shown]:
-        """Like ``_add``, but reads only the values that fit, and notes if some don't."""
+        """Looks up and adds the named pages while they fit, and records how many are left out."""
         names = list(dict.fromkeys(names))
         added = self._add(kind, names, (self._chain.find(name.target) for name in names))
         if len(added) < len(names):
@@ -138,7 +142,7 @@ class Explorer:
         return selected.transactions
 
     def _featured(self) -> list[values.ShownEntry]:
-        """The refused, slowest and unsettled transactions in turn, so that each sort gets room."""
+        """Returns refused, slowest and unsettled transactions in turn, so that each gets room."""
         unsettled = [entry for entry in self._entries("unsettled") if entry.outcome != "refused"]
         turns = zip_longest(self._entries("refused"), self._entries("slowest"), unsettled)
         return [entry for turn in islice(turns, MAX_FEATURED) for entry in turn if entry]
@@ -146,19 +150,20 @@ class Explorer:
     def _add_transactions(
         self, featured: list[values.ShownEntry], blocks: list[values.Shown]
     ) -> None:
-        """Add the featured transactions, then the receipts of the embedded blocks, then others."""
-        entries, every = featured.copy(), self._entries("transactions")
+        """Adds the featured transactions, then the entries of the embedded blocks, then others."""
+        entries, all_entries = featured.copy(), self._entries("transactions")
         for block in blocks:
             assert isinstance(block, values.Block)
             entries += (*block.transactions[:MAX_ROWS], *block.actions[:MAX_ROWS])
-        entries += every
+        entries += all_entries
         wanted = list(dict.fromkeys(map(entry_link, entries)))
         names = wanted[:MAX_LIVES]
-        lives = self._chain.transactions(name.target for name in names)
-        added = self._add("transactions", names, lives)
+        histories = self._chain.transactions(name.target for name in names)
+        added = self._add("transactions", names, histories)
+        # An entry without sender and hash is an action of the ledger itself, not a transaction.
         count = sum(1 for value in added if value.sender or value.hash)
-        if count < len(every):
-            self._cut.append(f"{count:,} of {len(every):,} transactions")
+        if count < len(all_entries):
+            self._cut.append(f"{count:,} of {len(all_entries):,} transactions")
         elif len(added) < len(wanted):
             self._cut.append("some of the ledger's own actions")
 
@@ -185,7 +190,8 @@ def links(screen: Screen) -> Iterator[Link]:
 
 
 def _ranges(home: Screen) -> list[Link]:
-    """The links to the blocks that the first screen skips, each of which fills a row."""
+    """Returns the links to the ranges of blocks that the first screen skips. Such a link is the
+    only cell of its row."""
     rows = [row for section in home.sections for row in section.rows]
     return [row[0] for row in rows if len(row) == 1 and isinstance(row[0], Link)]
 

@@ -1,4 +1,8 @@
-"""Reads the report's receipt counts, programme and balances from a run's chain database."""
+"""Reads the final state of the ledger from a run's chain database, for the HTML report.
+
+That is the number of receipts by result code, the balances, and the *programme*: an overview of all
+issued *series* (bonds, bills and the like) and their holders.
+"""
 
 from __future__ import annotations
 
@@ -40,15 +44,15 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     receipts: tuple[tuple[str, str, int], ...]
     """(transaction type, code, how many), by type."""
     totals: tuple[tuple[str, str, int], ...]
-    """(asset, sum of all balances, accounts that hold any), unless the programme has the asset."""
+    """(asset, sum of all balances, number of holding accounts), for assets that are no series."""
     balances: tuple[tuple[str, str, str, str], ...]
-    """(account, asset, partition, amount), at most ``MAX_ROWS``."""
+    """(account, asset, partition such as ``free``, amount), at most ``MAX_ROWS``."""
     holdings: int
     """Total number of balances, including those that aren't listed."""
     programme: Sequence[Section] = ()
-    """Empty without any series, or if the ledger's state is unknown."""
+    """The programme's tables; empty without any series, or if the ledger's state is unknown."""
     custody: Sequence[Section] = ()
-    """For a market without any series: the only part of the programme that it needs."""
+    """What custodians keep for investors; set only without series, as ``programme`` includes it."""
     limits: Sequence[Section] = ()
     """The programme's limits on holders, if it has any."""
     warnings: Sequence[Section] = ()
@@ -62,7 +66,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
     try:
         with opened(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
-            # The probes before an auction's close are no business.
+            # Leave out probes: empty transactions that only test the network, known by this expiry.
             receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)

@@ -1,4 +1,4 @@
-"""Charts of a run's message traffic and CPU load."""
+"""Draws the HTML report's Bokeh charts of a run's message traffic and CPU load."""
 
 from __future__ import annotations
 
@@ -71,6 +71,7 @@ def cpu(observed: Observed) -> Any:
 
 
 def _busy(observed: Observed) -> Any:
+    """Plots a heat map of CPU utilisation, with a row for each validator and time to the right."""
     work = observed.workload
     nodes = observed.validators
     empty = [0] * work.bins

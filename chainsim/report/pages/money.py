@@ -1,4 +1,9 @@
-"""Arranges ``summary.money`` for the report's tables. Nothing is added up here."""
+"""Builds the HTML report's table of settlements from ``summary.money``, which has all the sums.
+
+A row is an asset, a payer or a payee. The columns say what was due, and how much of that was on
+time, late, failed or still open. A cell may remark on the part that was delayed, or that is late or
+fails *anyway*, which means in the same run without faults.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ class MoneyTable(NamedTuple):
 
     headings: dict[Column, str]
     rounded: list[DueRow]
-    """The totals for the first screen; the name of each row states its scale."""
+    """The totals for the top of the page, rounded to a scale (such as millions) that each names."""
     totals: list[DueRow]
     payers: list[DueRow]
     payees: list[DueRow]
@@ -50,50 +55,53 @@ class MoneyTable(NamedTuple):
 
 def money_table(summary: RunSummary, names: Names) -> MoneyTable:
     """The table of settlements. It has the column ``open`` only if something is open."""
-    found = summary.money
-    columns = [it for it in COLUMNS if it != "open" or found.count(it)]
+    money = summary.money
+    columns = [column for column in COLUMNS if column != "open" or money.count(column)]
 
     def cells(line: Line) -> dict[Column, Cell]:
-        exact = partial(wording.value, found, asset=line.asset)
-        return {column: _cell(found, line, column, exact) for column in columns}
+        exact = partial(wording.value, money, asset=line.asset)
+        return {column: _cell(money, line, column, exact) for column in columns}
 
     def rounded(line: Line) -> DueRow:
-        scale = shared_scale(found, line)
+        scale = shared_scale(money, line)
         number = partial(wording.scaled, unit=scale)
-        return DueRow(f"in {scale.label}", {it: _cell(found, line, it, number) for it in columns})
+        return DueRow(
+            f"in {scale.label}", {key: _cell(money, line, key, number) for key in columns}
+        )
 
     def parties(lines: Iterable[Line]) -> list[DueRow]:
-        return [
-            DueRow("unsold" if it.is_unsold else names.party(it.party) or "all others", cells(it))
-            for it in _worst_first(found, lines)
-        ]
+        return [DueRow(party_name(line), cells(line)) for line in _worst_first(money, lines)]
+
+    def party_name(line: Line) -> str:
+        # Unsold securities have a line among the payers, although no party was to pay for them.
+        return "unsold" if line.is_unsold else names.party(line.party) or "all others"
 
     return MoneyTable(
         headings={
-            it: wording.heading(found, it, summary.is_cut_short).capitalize() for it in columns
+            key: wording.heading(money, key, summary.is_cut_short).capitalize() for key in columns
         },
-        rounded=list(map(rounded, found.totals)),
-        totals=[DueRow(f"Total in {it.asset}", cells(it)) for it in found.totals],
-        payers=parties(found.payers),
-        payees=parties(found.payees),
+        rounded=list(map(rounded, money.totals)),
+        totals=[DueRow(f"Total in {line.asset}", cells(line)) for line in money.totals],
+        payers=parties(money.payers),
+        payees=parties(money.payees),
         note=sentences(_notes(summary)),
     )
 
 
-def _worst_first(found: Settlements, lines: Iterable[Line]) -> list[Line]:
-    """Merges the rankings of all assets. Their values can't be compared, so they take turns."""
-    rankings = [list(own) for _, own in groupby(lines, attrgetter("asset"))]
-    return sorted(
-        interleaved(rankings),
-        key=lambda it: (not _is_hit(it), not (_is_hit(it) or it.delayed), it.asset in found.units),
-    )
+def _worst_first(money: Settlements, lines: Iterable[Line]) -> list[Line]:
+    """Sorts the parties' lines: late or failed, then delayed, then the rest; cash before
+    securities. Values in different assets can't be compared, so the assets take turns."""
+
+    def rank(line: Line) -> tuple[bool, bool, bool]:
+        is_hit = bool(line.failed or line.late)
+        return not is_hit, not (is_hit or line.delayed), line.asset in money.units
+
+    rankings = [list(of_asset) for _, of_asset in groupby(lines, attrgetter("asset"))]
+    return sorted(interleaved(rankings), key=rank)
 
 
-def _is_hit(line: Line) -> bool:
-    return bool(line.failed or line.late)
-
-
-def _cell(found: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
+def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
+    """Builds a cell, with a remark on its delayed part or on the part that faults didn't cause."""
     whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
     if line.delayed_anyway == line.delayed:
@@ -105,7 +113,7 @@ def _cell(found: Settlements, line: Line, column: Column, value: Callable[[Sum],
         "late": (line.late_anyway, ANYWAY),
         "failed": (line.failed_anyway, ANYWAY),
     }.get(column, (Sum(), ""))
-    if column in ("late", "failed") and found.has_offsets(column):
+    if column in ("late", "failed") and money.has_offsets(column):
         words = "no net loss from the faults"
     if part != whole:
         words = f"of which {value(part)} ({part.count:,}) {words}"
@@ -113,25 +121,25 @@ def _cell(found: Settlements, line: Line, column: Column, value: Callable[[Sum],
 
 
 def _notes(summary: RunSummary) -> Iterator[str]:
-    """Defines the words that the table needs, and says what it leaves out."""
-    found = summary.money
-    if found.source == "obligations" and not found.details.day_us:
+    """Yields the notes below the table, which define its words and say what it leaves out."""
+    money = summary.money
+    if money.source == "obligations" and not money.details.day_us:
         yield "the version that recorded this run did not count what was due"
         return
-    yield wording.SOURCES[found.source]
-    if not found.totals:
-        yield f"no {'obligation' if found.source == 'obligations' else 'settlement'} was due"
-    if found.exchanges:
+    yield wording.SOURCES[money.source]
+    if not money.totals:
+        yield f"no {'obligation' if money.source == 'obligations' else 'settlement'} was due"
+    if money.exchanges:
         yield "an exchange of two currencies counts in both"
-    if any(it.kind == "refund" for it in found.details.totals):
+    if any(total.kind == "refund" for total in money.details.totals):
         yield "the totals have only the refunds that were late or failed, as payments of the issuer"
-    if found.count("delayed"):
+    if money.count("delayed"):
         yield "“Delayed” is later than planned, but not after any deadline"
-    if found.count("late"):
+    if money.count("late"):
         yield "“Late” is after the end or close of the due day, or after an earlier deadline"
-        if scale := time_scale(found.details.day_us):
+        if scale := time_scale(money.details.day_us):
             yield f"in this run {scale}"
-    if found.details.count("unsold"):
+    if money.details.count("unsold"):
         yield "“Failed” includes unsold securities, at their face value"
-    if found.count("open"):
+    if money.count("open"):
         yield "“Open” had not reached its deadline when the run ended"

@@ -1,4 +1,7 @@
-"""Gives the uptime of the days on which service was interrupted."""
+"""Computes the uptime of each day on which the network had an outage.
+
+The HTML report shows the worst of these days at its top, in place of the whole run's uptime.
+"""
 
 from __future__ import annotations
 
@@ -22,15 +25,20 @@ class Day(NamedTuple):
 
 
 def days_with_outages(summary: RunSummary) -> Iterator[Day]:
-    """Yields each day with an interruption; none without dates, if service is partly unknown, or if
-    the run was lengthened, since the added time would dilute a day's uptime."""
+    """Yields each day with an outage, in order.
+
+    Yields nothing if the run has no dates, or if the state of its service is partly unknown. The
+    same holds if the run went on past its planned end, since that time would dilute the uptime.
+    """
     service = summary.service
     if summary.clock.first is None or service.unknown_us or service.lengthened_from_us:
         return
     days = summary.clock.timetable
-    touched = {day for it in interruptions(summary) for day in days.dates(it.from_us, it.until_us)}
+    outages = interruptions(summary)
+    touched = {day for outage in outages for day in days.dates(outage.from_us, outage.until_us)}
     down = service.spans(*OUTAGE_STATES)
     for date, from_us, length_us in sorted(touched):
+        # ``counted_us`` counts only the time within opening hours.
         day_us = service.counted_us(from_us, from_us + length_us)
         until_us = min(from_us + length_us, service.length_us)
         if (covered_us := service.counted_us(from_us, until_us)) > 0:

@@ -1,4 +1,8 @@
-"""Renders a run's figures and tables as one self-contained HTML file.
+"""Renders a run's figures and tables as one self-contained HTML file, for ``chainsim report``.
+
+``page`` fills the template ``assets/page.html``, and ``comparison`` renders the page of ``chainsim
+compare``. The data normally comes from a replay of the run. If there is no complete replay,
+``observed.recording`` is set and the data comes from the stored trace, so some charts are missing.
 
 The page makes no network requests: BokehJS is inlined, and a content security policy forbids the
 rest.
@@ -78,21 +82,22 @@ STRIP_CELLS: Final = 600
 """The resolution of the service timeline; each cell shows its worst state."""
 
 MAX_LANES: Final = 12
-"""Limit on the faults that have a lane of their own."""
+"""Limit on the faults that have their own *lane*: a bar that shows when the fault was active."""
 LANE_CELLS: Final = 200
+"""The resolution of a lane."""
 
 MAX_ROWS: Final = 200
 """Limit on the rows of a list of settlements, parties or periods."""
 
 MAX_DAYS: Final = 5_000
-"""Charts give no dates for a run with more compressed days."""
+"""If a run has more *compressed* days (shorter than 24 hours) than this, charts give no dates."""
 
 TONES: Final[dict[Tone, tuple[str, str]]] = {
     "good": ("✓", "holds"),
     "warning": ("!", "needs attention"),
     "bad": ("✗", "FAILS"),
 }
-"""The mark of each tone, and its words in the page's title."""
+"""The symbol for each kind of outcome of a run, and its words in the page's title."""
 
 
 def page(observed: Observed) -> str:
@@ -100,16 +105,16 @@ def page(observed: Observed) -> str:
     summary = observed.summary
     recording = observed.recording
     scenario = loader.resolved_toml(observed.scenario)
-    if recording is not None:  # without what this version adds
+    if recording is not None:  # show the stored text, without the defaults that this version adds
         scenario = (observed.folder / SCENARIO).read_text(encoding="utf-8")
-    timed = recording is None or recording.records > 0
+    has_timeline = recording is None or recording.records > 0
     diagram = spacetime.diagram(observed)
     figures = {
-        "waits": charts.waits(observed) if timed else None,
+        "waits": charts.waits(observed) if has_timeline else None,
         "diagram": diagram.model,
-        "heights": charts.heights(observed) if timed else None,
+        "heights": charts.heights(observed) if has_timeline else None,
         "finality": charts.finality(observed),
-        "throughput": charts.throughput(observed) if timed else None,
+        "throughput": charts.throughput(observed) if has_timeline else None,
         "traffic": load_charts.traffic(observed),
         "cpu": load_charts.cpu(observed) if recording is None else None,
     }
@@ -192,8 +197,8 @@ def page(observed: Observed) -> str:
 
 
 def _integrity(summary: RunSummary, story: Story, names: Names) -> Iterator[str]:
-    """Yield clauses on who provably cheated, and on whether the money is safe, unless the opening
-    or the account of a fork has them."""
+    """Yields clauses on which validators provably cheated, and on whether the money is safe.
+    Each is omitted if the page's first sentences or its section on a fork already cover it."""
     if summary.culprits and not summary.fork:
         yield f"signed messages prove that {names.of(summary.culprits)} cheated"
     if summary.has_assets and not story.is_in_doubt:
@@ -218,7 +223,7 @@ def _strip(service: Service) -> list[tuple[State | None, int]]:
 def _lanes(
     summary: RunSummary, timeline: Timeline | None
 ) -> list[tuple[Lane, list[tuple[str, int]]]]:
-    """Each lane of the summary, with its segments of (state, width in cells)."""
+    """Returns each bar of the fault timeline, with its segments of (state, width in cells)."""
     if timeline is None:
         return []
     lanes = []
@@ -290,12 +295,17 @@ def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
 
 
 def _bokeh() -> list[str]:
+    """Returns the source of the BokehJS bundles, escaped for ``<script>`` elements."""
     resources = Resources(mode="inline", components=list(COMPONENTS), log_level="warn")
     return [script.replace("</script", "<\\/script") for script in resources.js_raw]
 
 
 def _data(observed: Observed, places: dict[str, str], window: tuple[float, float]) -> Any:
-    """The data that ``page.js`` needs for filtering and inspecting messages."""
+    """Returns the data that ``page.js`` needs for filtering and inspecting messages.
+
+    Messages are grouped by the name of the Bokeh renderer that draws them, such as ``lost/commit``,
+    and identified by their position in that group.
+    """
     nodes = {node: number for number, node in enumerate(observed.nodes)}
     flights: dict[str, list[Any]] = {}
     for flight in observed.messages.flights.values():
@@ -337,8 +347,9 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
     count = len(contents)
     packed = _packed(contents)
     while len(packed) > CONTENTS_BYTES:
+        # Keep the fields of fewer messages: in proportion to the excess, and a tenth less.
         count = count * CONTENTS_BYTES // len(packed) * 9 // 10
-        bare = [{**one, "content": "left out"} for one in contents[count:]]
+        bare = [{**content, "content": "left out"} for content in contents[count:]]
         packed = _packed([*contents[:count], *bare])
     if count == len(contents):
         return packed, []
@@ -355,7 +366,7 @@ def _packed(value: Any) -> str:
 
 def _evidence(observed: Observed) -> list[dict[str, str]]:
     """Each proof of misbehaviour for the page: validator, kind, file name and file content."""
-    found, fork = [], observed.summary.fork
+    proofs, fork = [], observed.summary.fork
     for number, line in enumerate((*(fork.proofs if fork else ()), *observed.summary.misbehaviour)):
         text = ""
         if line.evidence and number < MAX_PROOFS:
@@ -363,8 +374,8 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
                 text = (observed.folder / line.evidence).read_text(encoding="utf-8")
         if len(text) > EVIDENCE_BYTES:
             text = f"{text[:EVIDENCE_BYTES]}\n… (the file {line.evidence} is complete)"
-        found.append({"node": line.node, "kind": line.kind, "file": line.evidence, "text": text})
-    return found
+        proofs.append({"node": line.node, "kind": line.kind, "file": line.evidence, "text": text})
+    return proofs
 
 
 def reproduce(observed: Observed) -> str:

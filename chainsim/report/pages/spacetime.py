@@ -1,4 +1,8 @@
-"""The space-time diagram: a lane for each node, a line for each message from sender to receiver.
+"""Draws the report's space-time diagram with Bokeh.
+
+Time runs to the right, each node has a horizontal *lane*, and each message is a line from its
+sender's lane to its receiver's. The messages come from a replay of the run. Without one, they come
+from the *recording* (the stored trace), which may only say what each node signed.
 
 ``page.js`` finds the Bokeh renderers by name: ``messages/TYPE`` draws delivered messages,
 ``lost/TYPE`` lost ones, and ``signed/TYPE`` signatures if the recording has no messages.
@@ -82,6 +86,7 @@ def diagram(observed: Observed) -> Diagram:
 
 
 def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
+    """Creates the figure with its tools and labelled lanes, but without content."""
     height = min(MAX_HEIGHT, max(MIN_HEIGHT, 70 + LANE * (lowest(lanes) + 1)))
     wheel = WheelZoomTool(dimensions="width")
     main = style.timed(
@@ -95,7 +100,7 @@ def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
         output_backend="webgl",
         name="messages",
     )
-    step = -(-lowest(lanes) * 7 // height)
+    step = -(-lowest(lanes) * 7 // height)  # label only as many lanes as fit
     main.yaxis.ticker = FixedTicker(ticks=list(lanes.values())[::step])
     main.yaxis.major_label_overrides = {lane: shown_node(node) for node, lane in lanes.items()}
     main.yaxis.major_label_text_color = style.INK
@@ -114,16 +119,19 @@ def _window(observed: Observed) -> tuple[float, float]:
         signed = observed.recording.marks().values()
         sent = sorted([*sent, *(record.at_us for records in signed for record in records)])
     span_us = observed.summary.virtual_time_us
-    changes = (it.at_us for it in observed.timeline.moments if it.changes_view)
-    at_us = next((it.from_us for it in observed.summary.effective_faults), next(changes, None))
+    changes = (moment.at_us for moment in observed.timeline.moments if moment.changes_view)
+    faults = observed.summary.effective_faults
+    at_us = faults[0].from_us if faults else next(changes, None)
     if observed.summary.first_violation is not None:
         at_us = observed.summary.first_violation.at_us
     if at_us is None or not sent or at_us > sent[-1]:
         at_us = sent[0] if sent else 0
+    # The window opens 15 ms early and spans INITIAL_MESSAGES messages. It lasts at least 60 ms,
+    # and at most 2 s unless that would show fewer than a tenth of those messages.
     from_us = max(0, at_us - 15_000)
     after = [time for time in sent if time >= from_us]
     to_us = after[min(INITIAL_MESSAGES, len(after)) - 1] if after else from_us
-    latest_us = max([from_us + 2_000_000, *after[: INITIAL_MESSAGES // 10]])  # if they are sparse
+    latest_us = max([from_us + 2_000_000, *after[: INITIAL_MESSAGES // 10]])
     to_us = min(max(to_us, from_us + 60_000), latest_us, max(span_us, 1000))
     return seconds(from_us), seconds(to_us)
 
@@ -131,13 +139,14 @@ def _window(observed: Observed) -> tuple[float, float]:
 def _messages(
     main: Any, observed: Observed, lanes: dict[str, int]
 ) -> tuple[tuple[str, int, int], ...]:
+    """Draws the messages, and returns their counts in the form of ``Diagram.types``."""
     by_type: dict[str, list[Flight]] = {}
     for flight in observed.messages.flights.values():
         by_type.setdefault(flight.type, []).append(flight)
     end_us = observed.summary.virtual_time_us
     # All-to-all traffic grows with the square of the lanes, so draw thinner lines.
     thinness = min(1.0, max(0.4, 20 / (len(lanes) or 1)))
-    found = []
+    counts = []
     strokes = Strokes(observed.protocol)
     for kind in strokes.ordered(by_type):
         flights, look = by_type[kind], strokes.of(kind)
@@ -147,8 +156,8 @@ def _messages(
             _segments(main, f"messages/{kind}", look, _columns(arrived, lanes, end_us), thinness)
         if lost:
             _losses(main, kind, look, _columns(lost, lanes, end_us), thinness)
-        found.append((kind, len(flights), len(lost)))
-    return tuple(found)
+        counts.append((kind, len(flights), len(lost)))
+    return tuple(counts)
 
 
 def _signed(
@@ -158,7 +167,8 @@ def _signed(
     lanes: dict[str, int],
     types: tuple[tuple[str, int, int], ...],
 ) -> tuple[tuple[str, int, int], ...]:
-    """Draws a dot per signed message on its author's lane, and a line where the replay diverged."""
+    """Draws a dot per signed message on its author's lane, and a line where the replay departed
+    from the recording. Returns ``types`` with the numbers of dots in place of those of lines."""
     marks, strokes, say = recording.marks(), Strokes(protocol), protocol.say
     for kind in strokes.ordered(marks):
         records = [record for record in marks[kind] if record.node in lanes]
@@ -208,6 +218,7 @@ def _losses(main: Any, kind: str, look: Stroke, columns: dict[str, Any], thinnes
 
 
 def _columns(flights: list[Flight], lanes: dict[str, int], end_us: int) -> dict[str, Any]:
+    """Returns the messages as Bokeh columns: each is a line from (t0, y0) to (t1, y1)."""
     ends = [flight.ended_us if flight.ended_us >= 0 else end_us for flight in flights]
     return {
         "t0": np.array([flight.sent_us for flight in flights], dtype=np.float64) / 1e6,
@@ -247,13 +258,14 @@ def _segments(
 
 
 def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
+    """Draws a square where a validator executed a block; in a long run, only for some heights."""
     rows = [
         (at_us, lanes[node], height)
         for node, heights in observed.timeline.heights.items()
         for at_us, height in heights[1:]
     ]
     every = -(-len(rows) // MAX_MARKS) or 1
-    rows = [row for row in rows if row[2] % every == 0]
+    rows = [(at_us, lane, height) for at_us, lane, height in rows if height % every == 0]
     source = ColumnDataSource(
         {
             "t": np.array([row[0] for row in rows], dtype=np.float64) / 1e6,

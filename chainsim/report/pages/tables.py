@@ -1,4 +1,6 @@
-"""Prepares the report's texts and numbers as plain values for its template.
+"""Prepares the HTML report's figures and table rows as plain values for its template.
+
+A *figure* is one measured number of a run, such as its uptime or its median finality.
 
 Each number from ``summary.json`` carries its path in that file, so that tests can compare the two.
 """
@@ -30,7 +32,7 @@ KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "f
 """The figures that may appear on the report's first screen, most important first."""
 MAX_KEY_FIGURES: Final = 4
 MAX_DAYS: Final = 2
-"""The number of days with outages whose uptime the first screen gives; it takes the worst."""
+"""The number of days with outages, worst first, whose uptime is among the key figures."""
 
 PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
 """Figures that cover only some kinds of settlement. The table of settlements takes their place."""
@@ -39,7 +41,7 @@ MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
 
 MAX_LOG_ROWS: Final = 10
-"""Limit on the unsettled, and on the delayed, rows of a replayed log."""
+"""Limit on the unsettled, and on the delayed, rows shown of a payment log that the run replayed."""
 
 BURST_US: Final = 150_000
 """Equal events at several nodes within this time share one row."""
@@ -56,29 +58,32 @@ class Number(msgspec.Struct, frozen=True):
 
 
 def figures(summary: RunSummary) -> list[Number]:
-    """The recorded figures that lists include."""
-    say = known(summary.protocol).say
+    """Returns the rows of the report's general table of figures."""
+    say = known(summary.protocol).say  # translates PBFT's terms into those of the run's protocol
     return [
-        _figure(say(it.metric.label) + bound_note(it.name, summary.faults), it)
-        for it in summary.shown("is_listed")
-        if it.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
+        _figure(say(figure.metric.label) + bound_note(figure.name, summary.faults), figure)
+        for figure in summary.shown("is_listed")
+        if figure.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
     ]
 
 
 def key_figures(summary: RunSummary) -> list[Number]:
-    """The figures at the top of the report. The uptime of the days with outages replaces that of
-    the run, and the length of a single outage is left to the text."""
+    """Returns the figures for the top of the report.
+
+    The uptime of the days with outages replaces that of the whole run. The time down is omitted
+    for a single outage, because the report's text already gives its length.
+    """
     measured, days = summary.measured, sorted(days_with_outages(summary))[:MAX_DAYS]
     is_shown = {"uptime_ppm": not days, "time_down": len(interruptions(summary)) > 1}
     if summary.money.count("late") or summary.money.count("failed"):
         is_shown["finality_p50"] = False  # it would be read as the time that payments took
-    found = [_uptime(summary, day) for day in sorted(days, key=lambda it: it.date)]
-    found += (
-        _figure(plain(summary, name), it)
+    numbers = [_uptime(summary, day) for day in sorted(days, key=lambda day: day.date)]
+    numbers += (
+        _figure(plain(summary, name), figure)
         for name in KEY_FIGURES
-        if (it := measured.get(name)) and is_shown.get(name, it.value > 0)
+        if (figure := measured.get(name)) and is_shown.get(name, figure.value > 0)
     )
-    return found[:MAX_KEY_FIGURES]
+    return numbers[:MAX_KEY_FIGURES]
 
 
 def _uptime(summary: RunSummary, day: Day) -> Number:
@@ -94,14 +99,14 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
 def market(summary: RunSummary) -> list[Number]:
     """The market figures that ``figures`` leaves out, each titled with its definition."""
     return [
-        _figure(it.metric.plain_meaning, it)
-        for it in summary.measured.values()
-        if it.metric.field.startswith("settlement.market.") and not it.metric.is_listed
+        _figure(figure.metric.plain_meaning, figure)
+        for figure in summary.measured.values()
+        if figure.metric.field.startswith("settlement.market.") and not figure.metric.is_listed
     ]
 
 
-def _figure(label: str, it: Measured) -> Number:
-    return Number(label, str(it), it.value, it.metric.field or f"figures.{it.name}")
+def _figure(label: str, figure: Measured) -> Number:
+    return Number(label, str(figure), figure.value, figure.metric.field or f"figures.{figure.name}")
 
 
 def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
@@ -117,12 +122,13 @@ def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
 
 
 def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
-    """Returns the rows of the event table, with bursts merged, and the number left out."""
+    """Returns the rows of the event table, and the number left out. Equal events at several nodes
+    within ``BURST_US`` share a row."""
     lines: list[dict[str, Any]] = []
-    open_: dict[tuple[str, str], dict[str, Any]] = {}
+    latest_rows: dict[tuple[str, str], dict[str, Any]] = {}
     for moment in observed.timeline.moments:
         key = (moment.kind, moment.event if moment.changes_view else moment.text)
-        line, node = open_.get(key), shown_node(moment.node)
+        line, node = latest_rows.get(key), shown_node(moment.node)
         if line is not None and moment.at_us - line["at_us"] < BURST_US:
             if node not in line["nodes"]:
                 line["nodes"].append(node)
@@ -133,7 +139,7 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
             "nodes": [node] if node else [],
             "text": moment.text,
         }
-        open_[key] = line
+        latest_rows[key] = line
         lines.append(line)
     return lines[:MAX_MOMENTS], max(0, len(lines) - MAX_MOMENTS) + observed.timeline.left_out
 
@@ -149,8 +155,8 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
 
 
 def figure_names(auction: Auction) -> dict[str, str]:
-    """The column heading for each figure of an auction's bids. The figures' keys are those of a
-    Pakistani log, whatever the currency."""
+    """Returns the column heading for each figure of an auction's bids. Keys such as
+    ``realised_pkr_m`` name Pakistani rupees in any auction, so the real currency is put in."""
     keys = (key for row in auction.rows for key in row.figures)
     unit = f"{auction.currency} m".lstrip()
     return {key: key.replace("_pkr_m", f" {unit}").replace("_", " ") for key in keys}

@@ -1,10 +1,16 @@
-"""Selects the messages for the space-time diagram: all of a small run, a sample of a large one.
+"""Selects the messages that the report draws: all of a small run, and a sample of a large one.
 
 Messages are sampled in groups (``Kind``). Whenever the budget is exceeded, one group is halved:
-first STATUS, which is background, and then the largest group. Messages that advance a slot form one
-group, sampled by whole slots so that votes appear with their answers. Messages without a slot, and
-repeats such as heartbeats, form a group per type. Messages near a notable event (a view change, a
-fault that begins or ends) form groups of their own.
+first the periodic STATUS messages, which matter least, and then the largest group. The groups are:
+
+- all messages that are the first of their type on their link for a *slot* (a view and sequence
+  number). They are sampled by whole slots, so that votes appear with their answers;
+- for each type, the messages without a slot, and repeats such as heartbeats.
+
+Each group exists twice, because messages near a notable event (a view change, or a fault that
+begins or ends) are sampled apart from the others.
+
+A validator's *twin* is a second process with its key. The twin of v1 is drawn as the node v1'.
 """
 
 from __future__ import annotations
@@ -68,18 +74,19 @@ class Kind(msgspec.Struct):
 
     every: int = 1
     count: int = 0
+    """The number of messages that the group has seen, whether kept or not."""
     kept: dict[int, int] = {}
-    """For each kept message, the index by which it is sampled: its slot, or its position."""
+    """Flight number of a kept message -> the index by which it is sampled (slot or position)."""
 
     def halve(self) -> set[int]:
         """Halves the sampling rate, and returns the messages that are dropped from the sample."""
         if any(self.kept.values()):
             self.every *= 2
-            gone = {flight for flight, number in self.kept.items() if number % self.every}
+            dropped = {flight for flight, number in self.kept.items() if number % self.every}
         else:  # a single slot exceeds the budget
-            gone = set(list(self.kept)[len(self.kept) // 2 :])
-        self.kept = {flight: n for flight, n in self.kept.items() if flight not in gone}
-        return gone
+            dropped = set(list(self.kept)[len(self.kept) // 2 :])
+        self.kept = {flight: n for flight, n in self.kept.items() if flight not in dropped}
+        return dropped
 
 
 class MessageLog:
@@ -95,15 +102,16 @@ class MessageLog:
         self._budget = budget
         self._has_skipped = False
         self._kinds: dict[tuple[str, bool], Kind] = defaultdict(Kind)
-        """The message samples by (type, whether near an event); slot messages have no type."""
+        """The groups by (type, whether near an event). The type is "" for those sampled by slot."""
         self._slots: dict[tuple[str, str, str], tuple[int, int]] = {}
         """The last (view, sequence) by (type, sender, receiver)."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
         self._last_moment = -NEAR_US
         self._of_twins: Final[deque[tuple[str, Message]]] = deque(maxlen=RECENT)
-        """The last messages that second copies of validators sent, with their nodes."""
+        """The latest messages that twins sent, as (validator, message)."""
         self._delivered: Final[deque[tuple[Message | None, Flight]]] = deque(maxlen=RECENT)
         self._indices: dict[tuple[str, bytes, int], int] = {}
+        """(type, identity, size) of a message -> its index in ``contents``."""
 
     @property
     def thinning(self) -> str:
@@ -121,6 +129,7 @@ class MessageLog:
         )
 
     def on_skipped(self, _record: Skipped) -> None:
+        """Notes that the simulation skipped idle time, whose messages are only estimated."""
         self._has_skipped = True
 
     def keep_before(self, at_us: int) -> None:
@@ -132,13 +141,15 @@ class MessageLog:
         self._last_moment = at_us
 
     def on_handled(self, record: Handled) -> None:
-        """Moves the messages of a validator's twin (a second process) to a lane of their own."""
+        """Attributes to a twin the messages that it sent and received. Their own records name only
+        the validator."""
         if not record.is_twin:
             return
-        sends = (it for it in record.effects if isinstance(it, Send | Broadcast))
-        self._of_twins.extend((record.node, it.message) for it in sends)
+        sends = (effect for effect in record.effects if isinstance(effect, Send | Broadcast))
+        self._of_twins.extend((record.node, effect.message) for effect in sends)
         event = record.event
-        if isinstance(event, Receive) and not isinstance(event.message, Request):  # both get those
+        # A request reaches both processes, so it stays with the validator.
+        if isinstance(event, Receive) and not isinstance(event.message, Request):
             for message, flight in reversed(self._delivered):
                 if message is event.message and flight.receiver == record.node:
                     flight.receiver = record.lane
@@ -170,7 +181,10 @@ class MessageLog:
         kind.count += 1
         if number % kind.every == 0:
             kind.kept[record.flight] = number
-            is_twin = any(it is record.message and by == record.node for by, it in self._of_twins)
+            is_twin = any(
+                message is record.message and node == record.node
+                for node, message in self._of_twins
+            )
             self.flights[record.flight] = Flight(
                 record.type,
                 record.node + "'" * is_twin,
@@ -180,8 +194,10 @@ class MessageLog:
             )
         while len(self.flights) > self._budget:
             background = (self._kinds[Status.TYPE, is_near] for is_near in (False, True))
-            first = next((it for it in background if it.kept), None)
-            self._drop((first or max(self._kinds.values(), key=lambda it: len(it.kept))).halve())
+            first = next((group for group in background if group.kept), None)
+            self._drop(
+                (first or max(self._kinds.values(), key=lambda group: len(group.kept))).halve()
+            )
 
     def _drop(self, flights: set[int]) -> None:
         """Removes messages from the sample, and frees contents that no kept message shares."""
@@ -193,12 +209,14 @@ class MessageLog:
         self._indices = {key: places[old] for key, old in self._indices.items() if old in places}
 
     def _is_near(self, at_us: int) -> bool:
+        """Whether ``at_us`` is near the latest notable event, or near one known in advance."""
         if at_us - self._last_moment < NEAR_US:
             return True
         ahead = bisect_right(self._moments, at_us)
         return bool(ahead) and at_us - self._moments[ahead - 1] < BEFORE_US + NEAR_US
 
     def _content(self, record: MessageMoved) -> int:
+        """Returns the index of a message's content in ``contents``, and adds it if it is new."""
         message = record.message
         if message is None:  # read from a file
             identity = f"{record.node} {record.view} {record.sequence} {record.data}".encode()
@@ -247,7 +265,7 @@ def _struct(value: msgspec.Struct, depth: int) -> Any:
         if name == "chain":  # the same in every message
             continue
         field = getattr(value, name)
-        if name == "proposer" and not field:  # PBFT's leaders don't depend on one
+        if name == "proposer" and not field:  # PBFT leaves this field empty
             continue
         if name == "padding":
             fields |= {name: f"{len(field):,} bytes"} if field else {}

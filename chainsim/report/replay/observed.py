@@ -1,9 +1,12 @@
-"""Replays a recorded run and collects the data for its report.
+"""Replays a recorded run and collects the data for its report in an ``Observed``.
 
-Numbers come from ``summary.json``. The replay adds messages and CPU work, which recordings lack. It
-is verified against the recording; if it diverges, the data is read from the recording instead, so
-that the report never shows a different run. A run with thousands of blocks has far more messages
-than a page can draw, so it is read from the recording too, and only its start is replayed.
+The report's numbers come from ``summary.json``. The *recording* (the run's stored trace) usually
+lacks messages and CPU work, so ``observe`` simulates the run again to get them. The replay is
+verified against the recording. If they differ, the data is read from the recording instead, so that
+the report never shows a different run.
+
+A run with thousands of blocks has far more messages than a page can draw. Its data is *abridged*:
+it is read from the recording too, and only the start of the run is replayed.
 """
 
 from __future__ import annotations
@@ -153,7 +156,11 @@ def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
 
 
 def _with_stored_starts(requests: Requests, folder: Path) -> Requests:
-    """Lets each wait start as in the run's table, if it has one. A trace doesn't show the lists."""
+    """Corrects the start of each request's wait from the run's database, if it has one.
+
+    A request's wait excludes the time in which it only waited for earlier steps that ran on time
+    (``prompt``). The trace alone doesn't show which steps those are.
+    """
     with suppress(Unreadable), opened(folder / run_folder.CHAIN, check=None) as chain:
         stored = chain.rows("requests", ("client", "due_us", "sent_us", "start_us"))
         starts_us = {row[:-1]: row[-1] for row in stored}
@@ -173,7 +180,8 @@ def observe(
     lost_code: str = "",
 ) -> Observed:
     """Replays the run in ``folder`` to collect report data; ``slices`` keeps each CPU task.
-    ``lost_code`` says why the user's code allows no replay.
+    ``lost_code``, if set, says which of the user's code is missing or changed, so that the run
+    can't be replayed.
 
     Raises ``NoSummary``, ``Stopped`` and ``Diverged``.
     """
@@ -208,6 +216,8 @@ def observe(
     )
     if replayed.equal:
         return msgspec.structs.replace(observed, plan=replayed.plan)
+    # If the whole trace matches, or the scenario isn't the summary's, the folder is inconsistent.
+    # Otherwise the replay itself took another course, and the recording is used.
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))
@@ -250,7 +260,8 @@ def _abridged(
 
 
 def _from_recording(played: Observed, recording: Recording) -> Observed:
-    """Builds report data from the saved trace, for a run whose replay differed from it."""
+    """Builds report data from the saved trace, for a run without a matching replay. ``played`` has
+    the data of any attempted replay, whose messages are kept up to where it diverged."""
     observed = _prepared(played.scenario, played.folder, played.summary)
     recorder = Recorder()
     recorder.seal()  # no digest is needed
@@ -264,6 +275,7 @@ def _from_recording(played: Observed, recording: Recording) -> Observed:
 
 
 def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed:
+    """Returns an ``Observed`` with empty collectors, which ``_listen`` connects to a trace."""
     moments = [fault.from_us for fault in summary.faults]
     moments += [fault.until_us for fault in summary.faults if fault.until_us is not None]
     if summary.first_violation is not None:
@@ -284,6 +296,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
 
 
 def _listen(recorder: Recorder, observed: Observed) -> None:
+    """Subscribes the collectors of ``observed`` to the trace records that ``recorder`` receives."""
     messages, workload = observed.messages, observed.workload
 
     def moment(record: Record) -> None:

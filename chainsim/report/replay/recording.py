@@ -1,7 +1,8 @@
-"""Reads report data from the trace of a run that is not replayed to its end.
+"""Reads report data from a run's stored trace, when the run can't be replayed to its end.
 
-Milestones give views, heights, faults, requests and signatures. Messages are available if they were
-traced, and otherwise only up to the point where the replay diverges or stops.
+A trace has *milestones*, the records that the run's digest covers. They give views, heights,
+faults, requests and signatures. It has single messages only if the user asked for them. Without
+messages, the report's diagram draws *marks*: a dot for each message that a node signed.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ MARKS_AFTER_FAULT: Final = 1_000
 
 
 def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:
-    """Opens the saved trace of a run whose replay diverged, with the reason and the time."""
+    """Returns the ``Recording`` of a run whose replay diverged, with why and when it did."""
     why = f"{replayed.by_another or CHANGED}; a replay diverges"
     difference = replayed.difference
     if difference is None:
@@ -49,11 +50,13 @@ class Recording:
         self.diverges_us = diverges_us
         """Time at which the replay diverges from the recording, or was stopped."""
         self._after_faults: Final[set[Signed]] = set()
+        """The signatures just after a fault began or ended, which sampling must keep."""
         self.signed: dict[str, list[Signed]] = {}
         """Signature records by message type, in trace order."""
         self.traced = False
         """Whether the trace contains message records."""
         self.records = 0
+        """The number of records read."""
         self.damage = ""
         """The error that stopped reading the trace; empty if it is intact."""
 
@@ -83,7 +86,8 @@ class Recording:
                 workload.on_signed(record)
 
     def marks(self) -> dict[str, list[Signed]]:
-        """A sample of the trace's signing events by type, drawn if it has no message records."""
+        """Returns the signatures to draw, by message type; none if the trace has messages. A long
+        run is sampled by sequence number, so that a block keeps all its signatures or none."""
         if self.traced:
             return {}
         every = -(-sum(map(len, self.signed.values())) // MAX_MARKS) or 1

@@ -1,4 +1,8 @@
-"""Collects each validator's heights over time, and describes the notable events of a run."""
+"""Collects each validator's heights over time, and the notable events (*moments*) of a run.
+
+``Timeline`` listens to the records of a trace. The HTML report and the Perfetto export use it for
+their charts of heights and views, and for their lists of events.
+"""
 
 from __future__ import annotations
 
@@ -28,16 +32,18 @@ STATES: Final = {
     "paused": "paused",
     "resumed": "resumed",
 }
+"""The words for each change of a process's state."""
 VIEW_EVENTS: Final = {"view-change-started": "wants view {}", "new-view-entered": "enters view {}"}
 EVENTS: Final = {
     "view-change-requested": "is told to call for view {}",
     **VIEW_EVENTS,
     LEADER_ELECTED: "is elected in term {}",
 }
+"""The words for protocol events, with a place for the view. Other events show their names."""
 ROUTINE: Final = frozenset(
     ("pre-prepare-accepted", "prepared", "committed", "checkpoint-stable", "disk-repaired")
 ) | {STILL_DIVERGED}
-"""Milestones that are left out of the event list."""
+"""Protocol events that are too common to be listed."""
 
 MAX_MOMENTS: Final = 2_000
 """Limit on the notable events kept of a run."""
@@ -83,12 +89,16 @@ class Timeline:
 
     def view_spans(self, end_us: int) -> Iterator[tuple[str, int, int, int, bool]]:
         """Yields (validator, start, end, view, is active) for each view period up to ``end_us``."""
-        return ((it, *span) for it in self.heights for span in self.history.view_spans(it, end_us))
+        return (
+            (node, *span) for node in self.heights for span in self.history.view_spans(node, end_us)
+        )
 
     def outages(self, end_us: int) -> Iterator[tuple[str, str, int, int]]:
         """Yields (node, ``down`` or ``paused``, start, end) for each stop of a process."""
         for node, stops in self.history.stops.items():
-            yield from ((node, it.state, it.from_us, min(it.until_us, end_us)) for it in stops)
+            yield from (
+                (node, stop.state, stop.from_us, min(stop.until_us, end_us)) for stop in stops
+            )
 
     def _on_height(self, record: Executed | Installed) -> None:
         if record.node in self.heights and not record.replayed:

@@ -1,4 +1,7 @@
-"""Accumulates a run's message traffic and CPU work, over time and in total."""
+"""Accumulates a run's message traffic and CPU work from its trace, for the report's charts.
+
+The run's length is divided into equal *bins*, and each amount is counted per bin and in total.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +61,8 @@ class Workload:
             self.lost[record.type, record.cause] += 1
 
     def on_repeated(self, repeated: trace.Repeated) -> None:
-        """Counts the messages and CPU tasks of skipped idle time, spread evenly over that time."""
+        """Counts the messages and CPU tasks of idle time that the simulation skipped, spread evenly
+        over that time. ``repeated.records`` would have occurred ``repeated.times`` times in it."""
         times = repeated.times
         sent: Counter[str] = Counter()
         busy_us: Counter[str] = Counter()
@@ -96,6 +100,7 @@ class Workload:
         self._apportion(record, 1)
 
     def _apportion(self, record: Worked, times: int) -> None:
+        """Adds a task's busy time, ``times`` over, to the node's totals for each kind of work."""
         work = self.work[record.node]
         counts = (record.signatures, record.verifications, record.transactions)
         costs = self._own_costs.get(record.node, self._costs)

@@ -1,4 +1,8 @@
-"""Lays out the account of a run of the protocol alone, with the rounds in the margin."""
+"""Lays out for the terminal what happened in a run of the consensus protocol alone.
+
+Such a run has no ledger or clients. Its *account* is a list of sentences on what the nodes did,
+such as sending, crashing and deciding. A margin on the left names the round.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +13,11 @@ from chainsim.report.wording.network import schedule as wording
 from chainsim.results.values.schedule import ScheduleRun
 
 MAX_BRIEF_LINES: Final = 160
-"""Outputs other than the timeline leave out an account with more lines."""
+"""A longer account is printed only if the user asks for the run's timeline."""
 
 
 def account_lines(run: ScheduleRun, width: int) -> list[str]:
-    """The account as lines of at most ``width`` characters."""
+    """Returns the participants, the account and the decided chains, wrapped to ``width``."""
     rows = list(wording.rows(run.account))
     margin = max((len(label) + 2 for label, _, _ in rows if label), default=0)
     lines = textwrap.wrap(wording.participants(run), width)

@@ -1,4 +1,7 @@
-"""Renders an auction's computed figures next to the published ones.
+"""Renders the bids and results of a run's bond auctions for the terminal.
+
+A scenario may reproduce a real auction. Each figure that chainsim computed, such as a bid's yield,
+is then shown beside the one that the central bank published, and the row is marked equal or not.
 
 Amounts are in millions, as published. A narrow terminal omits columns, so that no number is cut.
 """
@@ -29,17 +32,21 @@ SHOWN: Final[dict[str, str]] = {
     "realised_pkr_m": "realised",
     "accrued_pkr_m": "accrued",
 }
-"""The headings of the figures that get a column; the others are compared too."""
+"""Figure name -> column heading. Other figures get no column, but are compared too."""
 PUBLISHED: Final = "bank's"
+"""The heading of a column with the central bank's published figures."""
 
 _NO_FIGURE: Final = Figure(ours="")
 
 
 def auction_sections(auctions: Sequence[Auction], good: str, bad: str) -> Iterator[RenderableType]:
-    """A section for each auction or, if there are many, for a few notable ones."""
+    """Yields a section for each auction or, if there are many, for a few notable ones.
+    ``good`` and ``bad`` are the symbols for equal and for differing figures."""
     if len(auctions) > MAX_DETAILED_AUCTIONS:
-        notable = [it for it in auctions if not it.is_routine]
-        auctions = sorted(notable, key=lambda it: not it.differing)[:MAX_DETAILED_AUCTIONS]
+        notable = [auction for auction in auctions if not auction.is_routine]
+        auctions = sorted(notable, key=lambda auction: not auction.differing)[
+            :MAX_DETAILED_AUCTIONS
+        ]
     for auction in auctions:
         title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
         yield section(title, AuctionView(auction, good, bad))
@@ -70,14 +77,18 @@ class AuctionView(msgspec.Struct, frozen=True):
             yield self._comparison()
 
     def _table(self, width: int) -> Table:
+        """Builds the table of bids, and drops the least needed columns until it fits ``width``."""
         bids = self.auction.rows
-        names = [name for name in SHOWN if any(name in it.figures for it in bids)]
-        has_lapsed, compared = any(it.outcome == "lapsed" for it in bids), self.auction.compared > 0
-        rows = [self._cells(it, names, has_lapsed=has_lapsed, compared=compared) for it in bids]
-        sizes = {key: max(len(key[0]), *(len(it[key]) for it in rows)) for key in rows[0]}
-        # The mark of a row also says that its figures equal the published ones.
-        spare = [(it, "") for it in ("amount", "price", "bidder")]
-        spare += [(PUBLISHED, it) for it in reversed(names) if compared and not self._differs(it)]
+        names = [name for name in SHOWN if any(name in bid.figures for bid in bids)]
+        has_lapsed = any(bid.outcome == "lapsed" for bid in bids)
+        compared = self.auction.compared > 0
+        rows = [self._cells(bid, names, has_lapsed=has_lapsed, compared=compared) for bid in bids]
+        sizes = {key: max(len(key[0]), *(len(row[key]) for row in rows)) for key in rows[0]}
+        # The columns that may be dropped, in that order. Published figures may go if they all
+        # equal the computed ones, because each row's mark says so too.
+        spare = [(heading, "") for heading in ("amount", "price", "bidder")]
+        if compared:
+            spare += [(PUBLISHED, name) for name in reversed(names) if not self._differs(name)]
         while spare and sum(sizes.values()) + len(sizes) - 1 > width:
             sizes.pop(spare.pop(0), None)
         table = grid(*(name if name == "bidder" else f">{name}" for name, _ in sizes))
@@ -90,12 +101,12 @@ class AuctionView(msgspec.Struct, frozen=True):
         return table
 
     def _differs(self, name: str) -> bool:
-        return any(it.figures.get(name, _NO_FIGURE).equal is False for it in self.auction.rows)
+        return any(row.figures.get(name, _NO_FIGURE).equal is False for row in self.auction.rows)
 
     def _cells(
         self, row: AuctionRow, names: list[str], *, has_lapsed: bool, compared: bool
     ) -> dict[tuple[str, str], Text]:
-        """A bid's cells, by the heading of their column and the name of their figure."""
+        """Returns a bid's cells by (column heading, figure name); the name is "" for no figure."""
         facts = {"bid": row.bid, "bidder": row.bidder, "price": row.price}
         facts |= {"amount": grouped(row.amount), "allotted": grouped(row.allotted)}
         if has_lapsed:
@@ -108,7 +119,7 @@ class AuctionView(msgspec.Struct, frozen=True):
             if compared:
                 cells[PUBLISHED, name] = Text("not " * differs + grouped(figure.published or ""))
         if compared:
-            judged = [is_equal for it in figures.values() if (is_equal := it.equal) is not None]
+            judged = [figure.equal for figure in figures.values() if figure.equal is not None]
             cells["", ""] = self._mark(all(judged)) if judged else Text()
         return cells
 

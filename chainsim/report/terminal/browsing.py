@@ -1,4 +1,4 @@
-"""Prints a screen of ``chainsim show FOLDER``."""
+"""Prints a *screen*: the tables that ``chainsim show FOLDER`` gives on a block, account or list."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from chainsim.chain.browse.layout import Screen, text_lines
 
 
 class ScreenView:
-    """A screen at the console's width. rich's own tables are too slow for a day's payments."""
+    """Renders a screen as lines of text at the console's width. The tables of the library rich are
+    too slow for a day's payments."""
 
     def __init__(self, screen: Screen) -> None:
         self._screen: Final = screen

@@ -1,6 +1,9 @@
-"""Describes the first rows and the totals of a data file in sentences, for ``chainsim validate``.
+"""Shows how a scenario's data files were understood, for ``chainsim validate``.
 
-The sentences come from the genesis and the transactions that a run would use, not from the reader
+A scenario can take balances, holidays, latencies, bids, payments or steps from files. For each, the
+preview gives the first rows as sentences ("bank-a pays bank-b 100.00 PKR"), and the totals.
+
+The sentences come from the genesis and the transactions that a run would use, not from the parser
 of the file, so they can't disagree with the run.
 """
 
@@ -45,7 +48,7 @@ class Preview:
         self._scenario: Final = scenario
         self._context: Final = cheap_context(scenario)
         self._genesis: Final = self._context.genesis
-        self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
+        self._owners: Final = {account.id: account.owner for account in self._genesis.accounts}
         self._names: Final = obscured_names(merged(scenario).parties)
         self._units: Final = scenario_units(scenario)
         self._subjects: Final = Subjects(self._units, self._owners)
@@ -85,23 +88,25 @@ class Preview:
     def _balances(self) -> Iterator[str]:
         accounts = dict.fromkeys(row.account for row in self._scenario.genesis.balances)
         first = list(islice(accounts, MAX_SHOWN))
-        held = [it for it in self._genesis.balances if it.account in accounts]
-        shown = (it for account in first for it in held if it.account == account)
+        held = [balance for balance in self._genesis.balances if balance.account in accounts]
+        shown = (balance for account in first for balance in held if balance.account == account)
         yield from _first(
-            f"{labelled(self._owners[it.account], self._names)} holds "
-            f"{self._units.text(it.amount, it.asset)} in {it.account}"
-            + (f", frozen by {it.frozen_by}" if it.frozen_by else "")
-            for it in shown
+            f"{labelled(self._owners[balance.account], self._names)} holds "
+            f"{self._units.text(balance.amount, balance.asset)} in {balance.account}"
+            + (f", frozen by {balance.frozen_by}" if balance.frozen_by else "")
+            for balance in shown
         )
         totals = Counter[tuple[str, str]]()
-        for it in held:
-            totals[it.asset, it.partition] += it.amount
+        for balance in held:
+            totals[balance.asset, balance.partition] += balance.amount
         for (asset, partition), total in totals.items():
             yield f"in all, {self._units.text(total, asset)} is {partition}"
 
     def _holidays(self) -> Iterator[str]:
         first, calendar = self._genesis.first_business_day, self._genesis.closed
-        days = sorted(it for it in calendar.holidays if it >= first and not calendar.is_weekend(it))
+        days = sorted(
+            day for day in calendar.holidays if day >= first and not calendar.is_weekend(day)
+        )
         closed = (f"the market is closed on {day:%A} {day}" for day in days)
         return _first(closed, "first holidays from the run's start:")
 
@@ -144,7 +149,8 @@ class Preview:
         return transaction_line(sender, body, self._subjects, is_accepted=False, name=name)
 
     def _action(self, body: tx.Body) -> str:
-        """A log's row (one or more transactions), like "bank-a pays bank-b 100.00 PKR"."""
+        """Describes a transaction of a payment log, like "bank-a pays bank-b 100.00 PKR"."""
+        # A leg is one movement of an asset. A sale has a second leg, its payment.
         leg, *payment = body.legs()
         giver, taker = self._holder(leg.source), self._holder(leg.target)
         moved = self._units.text(leg.amount.amount, leg.amount.asset)
@@ -154,10 +160,12 @@ class Preview:
         return f"{giver} {self._verb(leg.amount.asset)} {taker} {moved}"
 
     def _totals(self, bodies: Iterable[tx.Body]) -> Iterator[str]:
-        """The total of each asset, and what its busiest parties give and receive."""
+        """Yields the total moved of each asset, and what its busiest parties give and receive."""
         given, received = (defaultdict[str, Counter[str]](Counter) for _ in range(2))
-        deals = (body for body in bodies if tx.deal_kind(body) in ("transfer", "payment", "trade"))
-        for leg in (leg for body in deals for leg in body.legs()):
+        transfers = (
+            body for body in bodies if tx.deal_kind(body) in ("transfer", "payment", "trade")
+        )
+        for leg in (leg for body in transfers for leg in body.legs()):
             given[leg.amount.asset][self._holder(leg.source)] += leg.amount.amount
             received[leg.amount.asset][self._holder(leg.target)] += leg.amount.amount
         for asset, givers in given.items():
@@ -166,7 +174,8 @@ class Preview:
             busiest = f"; the busiest of {count:,} parties" if count > MAX_SHOWN else ""
             yield f"in all, {self._units.text(givers.total(), asset)} moves{busiest}:"
             for party, _ in turnover.most_common(MAX_SHOWN):
-                out, in_ = (self._figure(it[party], asset) for it in (givers, received[asset]))
+                out = self._figure(givers[party], asset)
+                in_ = self._figure(received[asset][party], asset)
                 verb = "delivers" if asset in self._units.series else "pays"
                 yield f"  {party} {verb} {out} and receives {in_}"
 
@@ -174,28 +183,28 @@ class Preview:
         return "delivers to" if asset in self._units.series else "pays"
 
     def _holder(self, account: str) -> str:
-        """The owner of a party's usual account for cash or securities; else the account itself."""
+        """Names the account's owner if it is their usual cash or bond account, else the account."""
         owner = self._owners.get(account, account)
         is_usual = account in (account_id(owner, "cash"), account_id(owner, "bonds"))
         return labelled(owner if is_usual else account, self._names)
 
     def _figure(self, minor: int, asset: str) -> str:
-        """An amount without the name of its series."""
+        """Formats an amount; for a series of securities, in its currency and without its name."""
         return self._units.text(minor, self._units.series.get(asset) or asset)
 
 
 def _first(sentences: Iterable[str], heading: str = "first rows, as understood:") -> Iterator[str]:
     """The first few sentences below a heading; nothing if there are none."""
-    if shown := [f"  {it}" for it in islice(sentences, MAX_SHOWN)]:
+    if shown := [f"  {sentence}" for sentence in islice(sentences, MAX_SHOWN)]:
         yield from (heading, *shown)
 
 
 def _latencies(latency: MatrixLatency) -> Iterator[str]:
     matrix, _ = own_matrix(latency)
     return _first(
-        f"a message from {it.from_} to {it.to} takes "
-        f"{seconds(matrix.one_way_us(it.from_, it.to))} one way"
-        for it in latency.pairs
+        f"a message from {pair.from_} to {pair.to} takes "
+        f"{seconds(matrix.one_way_us(pair.from_, pair.to))} one way"
+        for pair in latency.pairs
     )
 
 
@@ -205,6 +214,7 @@ def _clock(time: str) -> str:
 
 
 def _quote(bid: tx.Bid) -> str:
+    """Words a bid's rate or price. Fields ending in ``_e4`` count ten-thousandths."""
     if bid.rate_e4 is not None:
         return f"at a rate of {Decimal(bid.rate_e4) / 10_000} %"
     if bid.price_e4 is not None:

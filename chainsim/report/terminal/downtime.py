@@ -1,4 +1,9 @@
-"""Prints the expected downtime per year of a validator set."""
+"""Renders the expected downtime per year of a validator set, for ``chainsim seats``.
+
+The downtime is computed elsewhere, from each part's mean time between failures (MTBF) and mean time
+to repair (MTTR). It consists mainly of the time without a quorum, and of *failover*: the gap until
+a failed leader is replaced. Each row is (label, time per year, explanation).
+"""
 
 from __future__ import annotations
 
@@ -20,10 +25,11 @@ from scenarios.support.short_lists import capped, listed
 from scenarios.values.units import HOUR_US
 
 MIN_SHARE: Final = 0.005
-"""Contributors with a smaller share of the time without a quorum are not listed."""
+"""Causes with a smaller share of the time without a quorum are not listed."""
 MIN_LISTED: Final = 3
-"""The number that is listed anyway while much of the time is unexplained."""
+"""The first causes are listed however small they are, while the rest is at least ``MIN_SHARE``."""
 MAX_RATES: Final = 6
+"""Limit on the listed pairs of MTBF and MTTR, and on the listed sets of entry nodes."""
 
 
 def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
@@ -67,6 +73,7 @@ def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
 
 
 def _quorum_rows(quorum: NoQuorum) -> Iterator[tuple[str, str, str]]:
+    """Yields a row for the time without a quorum, and one for each of its main causes."""
     hours, detail = quorum.hours_per_year, "exact"
     if quorum.method == "estimate":
         detail = (
@@ -77,10 +84,11 @@ def _quorum_rows(quorum: NoQuorum) -> Iterator[tuple[str, str, str]]:
         detail += f"; {number(quorum.outages_per_year)} outages a year, of {mean} on average"
     yield "  no quorum", length(hours), detail
     rest = hours
-    for rank, each in enumerate(quorum.contributors):
-        if (rest if rank < MIN_LISTED else each.hours_per_year) >= MIN_SHARE * hours > 0:
-            rest -= each.hours_per_year
-            yield _share(each.hours_per_year, hours), length(each.hours_per_year), cause(each)
+    for rank, source in enumerate(quorum.contributors):
+        source_hours = source.hours_per_year
+        if (rest if rank < MIN_LISTED else source_hours) >= MIN_SHARE * hours > 0:
+            rest -= source_hours
+            yield _share(source_hours, hours), length(source_hours), cause(source)
     if rest >= MIN_SHARE * hours > 0:
         yield _share(rest, hours), length(rest), "other combinations"
 
@@ -99,15 +107,15 @@ def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str,
         yield "  failover", length(0), "no failure is expected after which another could lead"
         return
     yield "  failover", ("over " if problem else "") + length(hours), problem or "simulated"
-    for each in downtime.failovers:
-        over, gap_us = "over " if each.lower_bound else "", each.gap_us or 0
-        leaders = f"{each.leaders_in_a_row} leaders in a row"
+    for failover in downtime.failovers:
+        over, gap_us = "over " if failover.lower_bound else "", failover.gap_us or 0
+        leaders = f"{failover.leaders_in_a_row} leaders in a row"
         yield (
             "",
-            over + length(each.per_year * gap_us / HOUR_US),
+            over + length(failover.per_year * gap_us / HOUR_US),
             (
-                f"{'the leader' if each.leaders_in_a_row == 1 else leaders}: "
-                f"{number(each.per_year)} times a year, {over}{seconds(gap_us)} each"
+                f"{'the leader' if failover.leaders_in_a_row == 1 else leaders}: "
+                f"{number(failover.per_year)} times a year, {over}{seconds(gap_us)} each"
             ),
         )
     if downtime.rotating_leader:
@@ -119,6 +127,8 @@ def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str,
 
 
 def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, str]]:
+    """Yields a row for each set of entry nodes, with the time in which all of them are down. Entry
+    nodes are those through which a party sends its transactions."""
     label = "entry nodes down"
     for entry in entries[:MAX_RATES]:
         who = names(entry.parties) or "parties with clients.via"
@@ -132,7 +142,8 @@ def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, st
 
 
 def _availability(down: float) -> str:
-    """A percentage with enough places to show two digits of the unavailability."""
+    """Formats the availability for the share of time ``down``, with two significant digits of that
+    share: 0.00012 gives "99.988 %"."""
     if down < 1e-10:
         return "over 99.99999999 %" if down else "100 %"
     return f"{100 * (1 - down):.{max(1, -1 - floor(log10(down)))}f} %"

@@ -1,4 +1,8 @@
-"""Lays out the account of a fork: its branches as a drawing, and the balances that differ."""
+"""Lays out for the terminal what happened in a fork, where validators hold conflicting chains.
+
+``ForkAccount`` has the finished texts. This module draws the common *trunk* and the conflicting
+*branches* as a tree, followed by the findings and by the balances that differ between branches.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ from chainsim.report.wording.network.fork import ForkAccount
 
 
 def branches_view(account: ForkAccount, console: Console) -> RenderableType:
-    """The branches, the culprits and the balances. Long lines wrap, and nothing is cut off."""
+    """Renders the tree, the findings and the balances. Long lines wrap, and nothing is cut off."""
     drawing = Padding(Group(*_drawing(account, console)), (0, 0, 1, 2), expand=False)
     parts: list[RenderableType] = [drawing]
     parts += map(Text, account.findings)
@@ -30,7 +34,7 @@ def branches_view(account: ForkAccount, console: Console) -> RenderableType:
 
 
 def fork_text(account: ForkAccount) -> str:
-    """The account as plain text of 80 columns, for exceptions and ``repr``."""
+    """Returns the whole description as plain text of 80 columns, for exceptions and ``repr``."""
     file = StringIO()
     console = Console(
         file=file, width=80, color_system=None, force_jupyter=False, legacy_windows=False
@@ -41,15 +45,17 @@ def fork_text(account: ForkAccount) -> str:
 
 
 def _drawing(account: ForkAccount, console: Console) -> Iterator[Text]:
+    """Yields the lines of the tree: the trunk on the left, and the branches below one another."""
     joints, stem = ("─┬─", " ├─", " └─"), " │ "
     if console.options.ascii_only:
         joints, stem = ("-+-", " +-", " `-"), " | "
     indent = " " * len(account.trunk)
     for index, branch in enumerate(account.branches):
         is_last = index == len(account.branches) - 1
-        margin = (
-            f"{indent} {joints[2 if is_last else 1]} " if index else f"{account.trunk} {joints[0]} "
-        )
+        if index == 0:
+            margin = f"{account.trunk} {joints[0]} "
+        else:
+            margin = f"{indent} {joints[2 if is_last else 1]} "
         for line in Text(branch).wrap(console, max(console.width - len(margin) - 2, 1)):
             yield Text(margin) + line
             margin = " " * len(margin) if is_last else f"{indent} {stem} "

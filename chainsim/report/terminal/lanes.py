@@ -1,4 +1,9 @@
-"""Draws the timeline of the short summary with characters.
+"""Draws the timeline in a run's terminal summary with characters.
+
+The timeline has a *lane* for the network's service, and one for each fault. A lane is a name, a
+*strip* with one character (*cell*) per slice of time, and a *remark* on what happened and when::
+
+    service  ======XXXX======  (remark)
 
 Faults that don't fit into ``MAX_LINES`` share the lane ``others``.
 """
@@ -19,7 +24,7 @@ from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.summary import RunSummary
 
 MAX_LINES: Final = 8
-"""The lines of all lanes. If there are too many faults, the last line counts the rest."""
+"""Limit on the lines of all lanes together. With too many faults, the last line counts the rest."""
 MIN_CELLS: Final = 12
 """The least length of a strip; a remark that leaves less room takes a second line."""
 MARKS: Final = {
@@ -34,11 +39,12 @@ MARKS: Final = {
 
 
 def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) -> Iterator[Text]:
-    """The axis and the lanes."""
+    """Yields the line of the time axis, and then the lines of each lane."""
     indent = max(cell_len(lane.name) for lane in (timeline.service, *timeline.faults)) + 4
     # An axis that is wider than its strips would put their marks under the wrong times.
     min_cells = max(MIN_CELLS, len(" ".join(timeline.short_ends)))
-    room = max(console.width - indent - min_cells - 2, MIN_CELLS)
+    room = max(console.width - indent - min_cells - 2, MIN_CELLS)  # the widest remark
+    # These lanes are always shown: the service, and nodes' moves to their standby sites.
     fixed = (timeline.service, *timeline.standbys)
     free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in fixed)
     count = shown_rows([len(_remark(lane, room)) for lane in timeline.faults], free_lines)
@@ -63,7 +69,7 @@ def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) ->
 
 
 def _remark(lane: Lane, width: int) -> list[str]:
-    """The lines of a lane's remark. Its times stay together."""
+    """Wraps a lane's remark to ``width``. The times start a new line if they don't fit the last."""
     if not lane.when:
         return wrap(lane.what, width, break_on_hyphens=False)
     lines = wrap(f"{lane.what},", width, break_on_hyphens=False)

@@ -1,4 +1,4 @@
-"""Shared layout elements: borderless tables and titled sections."""
+"""The elements that all terminal output shares: status symbols, borderless tables and sections."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ class Marks(msgspec.Struct, frozen=True):
     good: str
     bad: str
     dot: str
+    """The separator between facts on one line."""
     open: str
     """The symbol for a check that wasn't evaluated."""
 
@@ -45,8 +46,10 @@ def grid(*columns: str, header: bool = True) -> Table:
 
 
 def shown_rows(heights: Sequence[int], max_lines: int) -> int:
-    """The number of rows that a table of ``max_lines`` shows, given the lines of each. If any are
-    left out, the last line counts them. The first row is shown in any case."""
+    """Returns how many rows fit into ``max_lines``, given each row's height in lines.
+
+    If some don't fit, one line is reserved for "and N more". The first row is always shown.
+    """
     if sum(heights) <= max_lines:
         return len(heights)
     return max(1, sum(total < max_lines for total in accumulate(heights)))

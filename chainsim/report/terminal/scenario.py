@@ -1,4 +1,8 @@
-"""Prints a scenario: participants, coalitions, schedule and expectations."""
+"""Describes a scenario in the terminal without running it, for ``chainsim show``.
+
+The sections list its participants, the groups of validators that could halt or fork the network,
+its planned load and faults, and the results that it expects.
+"""
 
 from __future__ import annotations
 
@@ -42,6 +46,7 @@ class ScenarioView:
     """Renders a scenario's participants and schedule for ``chainsim show``."""
 
     def __init__(self, scenario: Scenario, simulated_only: tuple[str, ...] = ()) -> None:
+        """``simulated_only`` describes the faults that a run of real processes can't have."""
         self._scenario = scenario
         self._simulated_only = simulated_only
 
@@ -78,19 +83,23 @@ def _participants(scenario: Scenario) -> RenderableType:
     for observer in scenario.observers:
         role = f"{observer.role}, {'light ' if observer.light else ''}observer"
         rows.append((observer.id, observer.name, role, observer.city))
-    named = any(name for _, name, _, _ in rows)
-    placed = has_assets(scenario) or len({row[2:] for row in rows}) > 1
-    table = grid("validator", *(["name"] if named else []), *(["role", "city"] if placed else []))
+    has_names = any(name for _, name, _, _ in rows)
+    # Roles and cities get columns only in a market, or if the nodes differ in them.
+    has_roles = has_assets(scenario) or len({row[2:] for row in rows}) > 1
+    table = grid(
+        "validator", *(["name"] if has_names else []), *(["role", "city"] if has_roles else [])
+    )
     table.columns[0].style = "bold"
     for id_, name, role, city in rows:
-        table.add_row(id_, *([name] if named else []), *([role, city] if placed else []))
+        table.add_row(id_, *([name] if has_names else []), *([role, city] if has_roles else []))
     parties = _parties(scenario)
     lines = [*([f"clients: {parties}"] if parties else []), *_access(scenario)]
     return Group(table, Text("\n".join(lines), style="dim")) if lines else table
 
 
 def _access(scenario: Scenario) -> Iterator[str]:
-    """Yields a line for each set of parties with the same entry nodes or the same standby."""
+    """Yields a line for each set of parties that send their transactions through the same nodes,
+    or that switch to a standby site in the same city after the same time."""
     routes = entry_nodes(scenario)
     alike: dict[str, list[str]] = {}
     for party, via in routes.own.items():
@@ -99,7 +108,7 @@ def _access(scenario: Scenario) -> Iterator[str]:
         via = ("the nearest node",) if scenario.clients.via == NEAREST else routes.default
         alike.setdefault(f"via {', '.join(via)}", []).append("all others" if routes.own else "all")
     standbys = party_standbys(scenario)
-    for party in (it.id for it in merged(scenario).parties if it.id in standbys):
+    for party in (spec.id for spec in merged(scenario).parties if spec.id in standbys):
         standby = standbys[party]
         site = f"with a standby in {standby.city} after {show_duration(standby.after)}"
         alike.setdefault(site, []).append(party)
@@ -118,22 +127,25 @@ def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, 
 
 def _parties(scenario: Scenario) -> str:
     """Lists the parties that aren't validators, by role."""
-    seats = {validator.id for validator in scenario.validators}
+    validator_ids = {validator.id for validator in scenario.validators}
     spec = merged(scenario)
     names = obscured_names(spec.parties)
     roles: dict[str, list[str]] = {}
     for party in spec.parties:
-        if party.id not in seats:
+        if party.id not in validator_ids:
             roles.setdefault(party.role or "investor", []).append(labelled(party.id, names))
     words = [
         ids[0] if ids == [role] else f"{listed(ids, MAX_LISTED_PARTIES)} ({role})"
         for role, ids in roles.items()
     ]
+    # A crowd is a number of generated accounts that share a prefix.
     words += [f"{crowd.count or 0:,} accounts {crowd.id}/…" for crowd in spec.crowds]
     return "; ".join(words)
 
 
 def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
+    """Yields who can halt or fork the first validator set, and the set after each planned
+    change."""
     for sitting in sittings(scenario):
         when = (
             f" (ordered at {show_duration(round(sitting.from_us, -3))})" if sitting.change else ""
@@ -142,6 +154,7 @@ def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
 
 
 def _expected(scenario: Scenario) -> Iterable[str]:
+    """Yields a phrase for each expectation in the scenario's table ``expect``."""
     expect = scenario.expect
     yield f"safety {expect.safety}" if expect.safety != IGNORED else "safety not required"
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
@@ -164,8 +177,9 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     if expect.min_height is not None:
         yield f"at least height {expect.min_height:,}"
     if expect.max_view_changes is not None:
-        most = expect.max_view_changes
-        yield f"at most {most} view change{'s' if most > 1 else ''}" if most else "no view change"
+        limit = expect.max_view_changes
+        noun = "view changes" if limit > 1 else "view change"
+        yield f"at most {limit} {noun}" if limit else "no view change"
     if expect.finality_p99 is not None:
         yield f"finality p99 at most {show_duration(expect.finality_p99)}"
     if expect.obligations is not None:

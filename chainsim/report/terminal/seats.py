@@ -1,4 +1,9 @@
-"""Prints the coalitions of roles, cities and owners that can halt or fork a committee."""
+"""Renders which groups of validators can halt or fork a network, for ``seats`` and ``show``.
+
+Validators are grouped by role, by city and by owner. A *coalition* is a set of such groups that has
+enough validators to halt the network (by staying silent) or to fork it (by colluding). With four
+PBFT validators, for example, any city that hosts two of them can halt it.
+"""
 
 from __future__ import annotations
 
@@ -31,12 +36,14 @@ from scenarios.support.short_lists import capped
 from scenarios.values.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
+"""Limit on the coalitions that are listed in one row."""
 
 
 def committee_view(
     scenario: Scenario, members: Sequence[Validator], change: str = ""
 ) -> RenderableType:
-    """Renders a validator set's quorum and the smallest groups that can halt or fork the chain."""
+    """Renders a validator set's quorum and the smallest groups that can halt or fork the chain.
+    ``change`` names the change of membership that led to this set, if any."""
     n = len(members)
     bound = configured_bound(scenario)
     only_crashes = bound.fault_model == "crash"
@@ -51,6 +58,8 @@ def committee_view(
     for row in _leader_rows(scenario, members):
         table.add_row(*row)
     harms = {"halt: silence of": to_halt(n, bound)}
+    # Validators that are too few to halt the network by silence may still block requests by
+    # keeping the leadership among themselves. That is a race against each honest leader.
     lead = to_hold_lead(scenario, n)
     is_race = lead < to_halt(n, bound) and not only_crashes
     if is_race:
@@ -131,13 +140,14 @@ def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
 
 
 def _by_grouping(members: Sequence[Validator], needed: int) -> Iterator[tuple[str, str]]:
-    """The coalitions of roles and of cities if those differ, and of owners if any is named."""
+    """Yields (grouping, its coalitions in words) for roles and for cities, unless all validators
+    share one, and for owners if the scenario names any."""
     for grouping in ("role", "city"):
         groups = [getattr(member, grouping) for member in members]
         if len(set(groups)) > 1:
             yield grouping, _alternatives(groups, needed)
     if named := named_owners(members):
-        owners = [it for it in map(owner_of, members) if it in named or needed == 1]
+        owners = [owner for owner in map(owner_of, members) if owner in named or needed == 1]
         yield "owner", _owners(owners, needed)
 
 
@@ -151,11 +161,14 @@ def _owners(owners: Sequence[str], needed: int) -> str:
 
 
 def _alternatives(groups: Sequence[str], needed: int) -> str:
+    """Lists the smallest coalitions that have ``needed`` validators. ``groups`` has the group of
+    each validator. The search covers coalitions of up to four groups."""
     words = (_words(coalition, needed) for coalition in smallest(groups, needed))
     shown = capped(words, MAX_ALTERNATIVES, "and {} more")
     return "; ".join(shown) or "only more than four together"
 
 
 def _words(coalition: Coalition, needed: int) -> str:
+    """Joins a coalition's groups with "+", and adds its size if that is not exactly ``needed``."""
     words = " + ".join(coalition.groups)
     return words if coalition.members == needed else f"{words} ({coalition.members})"

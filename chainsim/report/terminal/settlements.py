@@ -1,4 +1,8 @@
-"""Renders a run's settlements: what was due in each asset, and which payers fell short."""
+"""Renders the section on settlements of a run's full terminal summary.
+
+It shows what was due in each asset and how much of it was on time, late or failed, what the faults
+caused, and which payers fell short.
+"""
 
 from __future__ import annotations
 
@@ -19,32 +23,34 @@ MAX_SHOWN: Final = 8
 
 
 @group()
-def settlements_view(found: Settlements, dot: str, is_cut_short: bool) -> Iterator[RenderableType]:
-    """Renders the summary's section on settlements."""
+def settlements_view(money: Settlements, dot: str, is_cut_short: bool) -> Iterator[RenderableType]:
+    """Renders the section. ``dot`` is the separator between facts on one line, and ``is_cut_short``
+    says that the run stopped before its planned end."""
     totals = grid("", ">", ">", header=False)
-    for line in found.totals:
-        for column in (it for it in COLUMNS if line.part(it)):
-            part, label = line.part(column), wording.heading(found, column, is_cut_short)
-            cells = f"{part.count:,}", Text(wording.value(found, part, line.asset))
+    for line in money.totals:
+        for column in (column for column in COLUMNS if line.part(column)):
+            part, label = line.part(column), wording.heading(money, column, is_cut_short)
+            cells = f"{part.count:,}", Text(wording.value(money, part, line.asset))
             totals.add_row(
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)
             )
     yield totals
-    net = ", net" if found.has_offsets("failed") or found.has_offsets("late") else ""
-    yield from (Text(f"because of the faults{net}: {it}") for it in wording.impact(found))
-    yield from (Text(f"urgent payments: {words}") for words in wording.urgent(found))
-    if limit := wording.SOURCES[found.source]:
+    # If the faults also hit settlements that are no net loss, their cost is stated as net.
+    net = ", net" if money.has_offsets("failed") or money.has_offsets("late") else ""
+    yield from (Text(f"because of the faults{net}: {cost}") for cost in wording.impact(money))
+    yield from (Text(f"urgent payments: {words}") for words in wording.urgent(money))
+    if limit := wording.SOURCES[money.source]:
         yield Text(limit, "dim")
-    if payers := [it for it in found.payers if it.late or it.failed]:
-        yield Group("", _payers(found, payers, dot, is_cut_short))
+    if payers := [line for line in money.payers if line.late or line.failed]:
+        yield Group("", _payers(money, payers, dot, is_cut_short))
 
 
-def _payers(found: Settlements, lines: Sequence[Line], dot: str, is_cut_short: bool) -> Table:
+def _payers(money: Settlements, lines: Sequence[Line], dot: str, is_cut_short: bool) -> Table:
     table = grid("payer", "late or failed")
     for line in lines[:MAX_SHOWN]:
         words = (
-            it
-            for column, it in wording.outcomes(found, line, is_cut_short=is_cut_short)
+            text
+            for column, text in wording.outcomes(money, line, is_cut_short=is_cut_short)
             if column in STYLES
         )
         table.add_row(Text(line.party or "others"), Text(f" {dot} ".join(words)))

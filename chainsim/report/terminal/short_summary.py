@@ -1,9 +1,11 @@
-"""Fits the short summary of a run on one screen.
+"""Fits the short summary of a run on one terminal screen, for ``run``, ``replay`` and ``collect``.
 
-``run``, ``replay`` and ``collect`` print it on a terminal. Each table shows its worst rows, and
-counts the rest. What the faults cost comes before what also happens without them. Violations, forks
-and defaults keep their full text, and may scroll. A fork's branches are drawn last, beside the
-verdict.
+From the top, it has the *opening* (a few sentences on what happened), a timeline of the faults, a
+table on the scenario's *steps* (its planned actions), a table of figures, and the verdict. An
+``Overview`` supplies the texts, and this module decides how many rows there is room for.
+
+Each table shows its worst rows, and counts the rest. Violations, forks and defaults keep their full
+text, even if the summary then scrolls. A fork's branches are drawn last, beside the verdict.
 """
 
 from __future__ import annotations
@@ -29,19 +31,19 @@ from chainsim.support.text.quantities import plural
 SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
 SHARED_LINES: Final = 16
-"""The lines of the timeline, the steps and the figures together."""
+"""The lines that the timeline, the table of steps and the table of figures share."""
 OPENING_LINES: Final = 3
-"""The lines that these leave to the opening sentences."""
+"""The lines reserved for the opening. A longer one takes lines from the tables."""
 STEP_LINES: Final = 4
-"""The most lines that steps and limits take."""
+"""The maximum height of the table of steps."""
 MIN_FIGURE_LINES: Final = 5
-"""The lines that they leave to the rows of figures in any case."""
+"""The lines that the table of steps must leave to the table of figures."""
 GIVES_WAY: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
-"""The rows that give way to losses and their causes on a full screen."""
+"""The topics whose rows are left out first, to make room for rows on losses and their causes."""
 
 
 class Fitted(NamedTuple):
-    """Some rows within a number of lines. The last one counts those that are ``left_out``."""
+    """A table cut to ``height`` lines. If rows are ``left_out``, the last shown row counts them."""
 
     shown: list[Row]
     left_out: list[Row]
@@ -49,7 +51,7 @@ class Fitted(NamedTuple):
 
 
 class ShortSummary:
-    """The parts of the short summary. They are always the same, and each has a limit."""
+    """The short summary of one run, laid out for the width of a console."""
 
     def __init__(self, summary: RunSummary, overview: Overview, console: Console) -> None:
         self._console: Final = console
@@ -60,13 +62,13 @@ class ShortSummary:
         self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
         self.verdict: Final = verdict_line(summary, marks, overview.verdict)
         free_lines = SHARED_LINES - len(lanes)
-        if not self._may_scroll:  # The tables make room for a reason that needs further lines.
+        if not self._may_scroll:  # A long verdict or opening takes its lines from the tables.
             free_lines -= self._height([self.verdict]) - 1
             free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
         steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
         figures = self._fitted(overview.figures, free_lines - steps.height)
         if any(row.topic is Topic.CAUSE for row in figures.left_out):
-            # Failed steps are effects, so all but the first give way to a cause.
+            # A cause matters more than the failed steps that follow from it, so keep only one step.
             steps = self._fitted(overview.steps, 1)
             figures = self._fitted(overview.figures, free_lines - steps.height)
         self.left_out: Final = [*steps.left_out, *figures.left_out]
@@ -86,15 +88,15 @@ class ShortSummary:
         self._parts: Final = [Group(*part) for part in parts if part]
 
     def before_tables(self) -> Group:
-        """The summary as the beginning of the full one."""
+        """Returns the summary without its footer, as the beginning of the full summary."""
         return _spaced([*self._parts, self.verdict], len(self._parts))
 
     def alone(self, commands: list[Text]) -> tuple[Group, list[Text]]:
-        """The summary on a screen of its own, and the commands for which that has room."""
+        """Returns the summary with its footer, and those of the suggested ``commands`` that fit."""
         parts = [*self._parts, Group(self.verdict, self._footer)]
         gaps = len(self._parts)
-        # What is said never depends on the room. A full screen only does without further commands,
-        # and then without empty lines.
+        # If the screen is too full, drop all commands but the first, and then empty lines. The
+        # summary's own text is never dropped here.
         if not self._may_scroll and self._height([*parts, *commands]) + gaps > SCREEN_LINES:
             commands = commands[:1]
             gaps = min(gaps, SCREEN_LINES - self._height([*parts, *commands]))
@@ -107,6 +109,7 @@ class ShortSummary:
         return [row_grid(rows, self._console)] if rows else []
 
     def _fitted(self, rows: list[Row], max_lines: int) -> Fitted:
+        """Cuts a table to ``max_lines``, and adds a row such as "and 3 more …" for the rest."""
         label_cells = max((len(row.label) for row in rows), default=0)
         width = max(self._console.width - label_cells - 4, 20)
         heights = [len(Text(row.text).wrap(self._console, width, overflow="fold")) for row in rows]
@@ -114,7 +117,8 @@ class ShortSummary:
         shown, left_out = rows[:count], rows[count:]
         figures = [row for row in shown if row.topic in GIVES_WAY]
         if figures and any(row.topic in (Topic.LOSS, Topic.CAUSE) for row in left_out):
-            # A hidden loss or cause misleads more than a hidden figure of the network.
+            # Hiding a loss or its cause would mislead more than hiding a performance figure. So
+            # move the last such figure to the end, under a topic that isn't moved again.
             others = [row for row in rows if row is not figures[-1]]
             return self._fitted([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
         if nouns := Counter(NOUNS[row.topic] for row in left_out):
@@ -134,8 +138,8 @@ def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
 
 
 def _clues(summary: RunSummary) -> Iterator[RenderableType]:
-    """Yield the recorded observations on a stall. Under a user's protocol, chainsim often can't
-    determine the cause, and these are the only clues."""
+    """Yields what was observed while the network made no progress. With a user's own protocol,
+    chainsim often can't determine the cause of such a stall, and these are the only clues."""
     violation = summary.first_violation
     if violation and violation.stall and violation.stall.observations:
         yield Padding(Text(violation.stall.activity), (0, 0, 0, 2))

@@ -1,4 +1,7 @@
-"""Prints the observations about a stall."""
+"""Renders the observations on a *stall*: a time in which the network made no progress.
+
+A run's summary shows them with the failed liveness check, as clues to the cause.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from chainsim.checks.stall_facts import Section
 
 @group()
 def observations(sections: Iterable[Section]) -> Iterator[RenderableType]:
-    """Render each heading, and its sentences as a list."""
+    """Renders each section as a bold title above a bulleted list of its sentences."""
     for section in sections:
         entries = Table.grid(padding=(0, 1))
         entries.add_column(no_wrap=True)

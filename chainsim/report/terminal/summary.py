@@ -1,4 +1,9 @@
-"""Renders a ``RunSummary`` for the terminal; every verdict is also readable without colour."""
+"""Prints the summary of a run in the terminal, either on one screen or in full with all tables.
+
+The texts and tables come from ``report.wording``; this module chooses and orders them. A run of the
+consensus protocol alone, without ledger and clients, has ``summary.schedule`` set and gets a
+shorter layout. Every verdict is also readable without colour.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,7 @@ from chainsim.support.text.quantities import seconds
 from scenarios.schema import Scenario
 
 MAX_ROWS: Final = 12
-"""The rows of a list of settlements, parties or periods; the report and the export have more."""
+"""Limit on the rows of a list of settlements, parties or periods. The HTML report has more."""
 
 
 def print_summary(
@@ -51,32 +56,35 @@ def print_summary(
     ``brief`` selects the short form, of about one screen. The full form begins with that, and adds
     tables. The ``scenario`` names the parties.
     """
-    offers = list(_offers(summary, commands, console.width if brief else None))
+    hints = list(_command_lines(summary, commands, console.width if brief else None))
     if summary.schedule:
         console.print(Group(*_schedule_sections(summary, summary.schedule, console)))
     else:
         overview = overview_of(summary, scenario)
         short = ShortSummary(summary, overview, console)
         if brief:
-            body, offers = short.alone(offers)
+            body, hints = short.alone(hints)
         else:
             body = Group(*_full(summary, scenario, overview, short, console))
         console.print(body)
-    for line in offers:
+    for line in hints:
         # Let the terminal wrap, so that a long path can be copied in one piece.
         console.print(line, soft_wrap=True)
 
 
-def _offers(
+def _command_lines(
     summary: RunSummary, commands: Iterable[tuple[str, str]], width: int | None
 ) -> Iterable[Text]:
-    """The run's folder and the commands. A short summary, which has a ``width``, leaves the folder
-    to the commands, and labels them only if there are several and all of them fit."""
+    """Yields a line for the run's folder, and one for each suggested command.
+
+    ``width`` is set only for the short summary. That omits the folder if there are commands, and
+    labels them with their purposes only if there are several and all of them fit.
+    """
     commands = list(commands)
     if summary.run_dir and not (width and commands):
         commands.insert(0, ("run folder", summary.run_dir))
     pad = max((len(purpose) for purpose, _ in commands), default=0) + 2
-    if width and (not commands[1:] or any(2 + pad + cell_len(it) > width for _, it in commands)):
+    if width and (not commands[1:] or any(2 + pad + cell_len(cmd) > width for _, cmd in commands)):
         pad = 0
     for purpose, command in commands:
         label = purpose.ljust(pad) if pad else ""
@@ -105,14 +113,14 @@ def _full(
     yield from _first_violation(summary)
     yield Text()
     yield from _provenance(summary, marks)
-    yield short.verdict  # On a terminal, the first one has scrolled away.
+    yield short.verdict  # repeated, because the verdict at the top has scrolled away
 
 
 def _parts(
     summary: RunSummary, scenario: Scenario | None, overview: Overview, marks: Marks
 ) -> Iterator[Table | RenderableType]:
-    """The tables in their order, and between them the sections that only a terminal has."""
-    # Full names would leave too little room for the other columns.
+    """Yields the tables that the HTML report has too, mixed with sections for the terminal only."""
+    # Most tables name parties by id, because full names would crowd out the other columns.
     ids, labelled = Ids(summary), with_labels(summary, summary.party_names)
     yield money_tables.objective_table(summary, overview.story.recovery)
     yield money_tables.event_table(summary, names_of(summary, scenario))
@@ -145,7 +153,8 @@ def _parts(
 def _schedule_sections(
     summary: RunSummary, run: ScheduleRun, console: Console
 ) -> Iterable[RenderableType]:
-    """The summary of a run of the protocol alone: the account of a violation, and the checks."""
+    """Yields the summary of a run of the protocol alone: what led to a violation, if there was one,
+    and the checks."""
     options = console.options
     marks = ASCII if options.ascii_only else UNICODE
     yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
@@ -164,6 +173,7 @@ def _schedule_sections(
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
+    """Yields the dim line that identifies the run: its seed, height, length and digest."""
     is_real = summary.world == "processes"
     how = "of real processes" if is_real else f"simulated in {summary.wall_s:.1f} s"
     facts = (
@@ -172,7 +182,8 @@ def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
         f"{seconds(summary.virtual_time_us)} {how}",
         f"digest {summary.digest[:16]}",
     )
-    # The seed of a find is not the sweep's seed that found it, and its steps decide the run.
+    # A run of the protocol alone is defined by its list of events. Its seed is omitted, because it
+    # is not the seed with which a search found the run.
     yield Text("  " + f" {marks.dot} ".join(facts[1:] if summary.schedule else facts), style="dim")
     if summary.settling_us:
         words = f"went on for {seconds(summary.settling_us)} after its end to settle what was open"

@@ -1,4 +1,4 @@
-"""Lays out the summary's rows and tables for a terminal."""
+"""Turns the rows and tables of ``report.wording``, which suit any medium, into terminal output."""
 
 from __future__ import annotations
 
@@ -22,16 +22,18 @@ STYLES: Final[dict[Style, str]] = {
 _IN_ASCII: Final = {
     ord(getattr(UNICODE, mark)): getattr(ASCII, mark) for mark in UNICODE.__struct_fields__
 }
+"""A table for ``str.translate``, from each Unicode status symbol to its ASCII form."""
 
 
 def cell_text(cell: Cell | str, console: Console) -> Text:
-    """A cell with its colour, and with marks that the console can print. It is never markup."""
+    """Returns a cell as coloured text, with ASCII symbols if the console needs them. Brackets in it
+    are never read as rich's markup."""
     text, style = (cell, "") if isinstance(cell, str) else (cell.text, STYLES[cell.style])
     return Text(text.translate(_IN_ASCII) if console.options.ascii_only else text, style)
 
 
 def row_grid(rows: Sequence[Row], console: Console) -> RenderableType:
-    """Labelled rows, indented."""
+    """Renders rows as an indented table of two columns: label and text."""
     lines = grid("", "", header=False)
     lines.columns[0].no_wrap = True
     lines.columns[1].overflow = "fold"

@@ -1,4 +1,9 @@
-"""The planned load and faults of a scenario over virtual time."""
+"""Lists when a scenario plans its transactions and faults, for the chart of ``chainsim show``.
+
+This module provides the chart's rows (``Load`` and ``Planned``) and the ticks of its time axis;
+``timeline_chart`` draws them. Nothing is run. A fault is active either in fixed *windows* of time,
+or from a *trigger*, such as "when height 12 at any node".
+"""
 
 from __future__ import annotations
 
@@ -23,6 +28,7 @@ from scenarios.syntax.toml_writer import to_document
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
+"""The fields of a fault that its label and timing already show."""
 _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
     NodeFault: frozenset({"node", "nodes"}),
     LineFault: frozenset({"from", "to", "node"}),
@@ -32,6 +38,7 @@ _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
 _STEPS_US: Final = tuple(
     mantissa * 10**exponent for exponent in range(3, 13) for mantissa in (1, 2, 5)
 )
+"""The possible tick intervals: 1, 2 and 5 ms, 10, 20 and 50 ms, and so on."""
 _CLOCK_STEPS_US: Final = tuple(seconds * 1_000_000 for seconds in CLOCK_STEPS_S)
 _COLUMNS_PER_DATE: Final = len("2027-03-29 ")
 
@@ -51,21 +58,23 @@ class Planned(msgspec.Struct, frozen=True):
     windows: tuple[Window, ...]
     note: str
     hostile: bool = False
+    """Whether the fault makes a node Byzantine."""
     trigger: str = ""
     """A description of the triggering event."""
 
 
 def loads(scenario: Scenario) -> Iterator[Load]:
-    """The submission times of each workload that submits anything. Many auctions share a row."""
+    """Yields a row for each workload that submits anything. If there are many auctions, they share
+    one row."""
     keys = Keys(scenario.seed, "fast")
     genesis = make_genesis(scenario, keys)
-    kinds = [str(it.__struct_config__.tag) for it in scenario.workload]
+    kinds = [str(workload.__struct_config__.tag) for workload in scenario.workload]
     auctions = kinds.count("auction")
     rows: dict[tuple[str, int], list[int]] = {}
     for index, kind in enumerate(kinds):
         is_shared = kind == "auction" and auctions > MAX_DETAILED_AUCTIONS
         row = rows.setdefault((f"{auctions} auctions", 0) if is_shared else (kind, index), [])
-        row += (each.at_us for each in of_workload(scenario, genesis, keys, index))
+        row += (submission.at_us for submission in of_workload(scenario, genesis, keys, index))
     for (label, _), times in rows.items():
         if times:
             yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))
@@ -85,9 +94,9 @@ def planned(scenario: Scenario) -> Iterator[Planned]:
         )
 
 
-def horizon_us(loads_: Iterable[Load], faults: Iterable[Planned], duration_us: int) -> int:
+def horizon_us(workloads: Iterable[Load], faults: Iterable[Planned], duration_us: int) -> int:
     """The chart's end time: shortly after the last event, and at most the duration."""
-    last = [load.times_us[-1] for load in loads_]
+    last = [load.times_us[-1] for load in workloads]
     for fault in faults:
         for window in fault.windows:
             last += [window.from_us, window.until_us or 0]
@@ -95,16 +104,18 @@ def horizon_us(loads_: Iterable[Load], faults: Iterable[Planned], duration_us: i
     return min(duration_us, max(latest_us + latest_us // 8, 1))
 
 
-def tick_us(horizon: int, most: int) -> int:
-    """A round tick interval that fits at most ``most`` times into ``horizon`` microseconds."""
-    return next((step for step in _STEPS_US if horizon // step <= most), horizon)
+def tick_us(horizon: int, max_ticks: int) -> int:
+    """Returns the smallest round interval that fits at most ``max_ticks`` times in ``horizon``."""
+    return next((step for step in _STEPS_US if horizon // step <= max_ticks), horizon)
 
 
 def dated_ticks(horizon: int, columns: int, clock: Clock) -> dict[int, str]:
-    """The labels of an axis of real days, by time: dates at midnight, and clock times between."""
+    """Returns time -> label for the axis of a run with 24-hour days, ``columns`` characters wide.
+    A tick at midnight shows the date, and any other the clock time."""
+    # Both divisions round up: to the time that one label covers, and then to whole days.
     least_us = -(-horizon * _COLUMNS_PER_DATE // columns)
     whole_days_us = -(-least_us // CLOCK_DAY_US) * CLOCK_DAY_US
-    step_us = next((it for it in _CLOCK_STEPS_US if it >= least_us), whole_days_us)
+    step_us = next((step for step in _CLOCK_STEPS_US if step >= least_us), whole_days_us)
     start_us = clock.timetable.span_us(0)[0] % CLOCK_DAY_US
     return {
         at_us: clock.time(at_us) if (at_us - start_us) % CLOCK_DAY_US else str(clock.date(at_us))
@@ -124,6 +135,7 @@ def _note(fault: Fault, period: str) -> str:
 
 
 def _targets(fault: Fault) -> str:
+    """Words the nodes or links that a fault hits, like "v1 v2", "v1 -> v2" or "v1 | v2 v3 v4"."""
     if isinstance(fault, Partition):
         # Smallest group first, so that it stays visible in a truncated line.
         between = " -> " if fault.asymmetric else " | "
@@ -138,12 +150,12 @@ def _targets(fault: Fault) -> str:
 def _details(fault: Fault) -> Iterator[str]:
     """Describes a fault's non-default fields, except targets and timing."""
     document = to_document(fault)
-    whom = next(
+    target_fields = next(
         (names for base, names in _TARGET_FIELDS.items() if isinstance(fault, base)), frozenset()
     )
     for field in msgspec.structs.fields(type(fault)):
         name = field.encode_name
-        if name in _TIMES | whom or name not in document:
+        if name in _TIMES | target_fields or name not in document:
             continue
         if getattr(fault, field.name) == field.default:
             continue
@@ -161,6 +173,7 @@ def _plain(value: Any) -> str:
 
 
 def _trigger(fault: Fault, when: When) -> str:
+    """Words the event that starts a fault or, for a fault with ``ENDS_THEN``, that ends it."""
     if when.event == STAGE_ENDED:
         return f"after the previous stage{_lasting(fault)}"
     words = [when.event.replace("-", " ")]
@@ -178,6 +191,7 @@ def _trigger(fault: Fault, when: When) -> str:
 
 
 def _lasting(fault: Fault) -> str:
+    """Words how long a triggered fault lasts, like ", for 8s"; empty if no time is set."""
     if fault.ENDS_THEN:
         return ""
     length_us = fault.length_us()

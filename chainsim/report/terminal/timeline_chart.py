@@ -1,4 +1,7 @@
-"""Draws a scenario's schedule: a time axis, each workload's intensity, and each fault's times.
+"""Draws a scenario's planned load and faults as a chart of characters, for ``chainsim show``.
+
+Below a time axis, each workload has a row that shows its intensity, and each fault a row that shows
+when it is active. Faults that an event triggers have no fixed time, and are listed below the chart.
 
 Each line is a table row with a fixed-width chart column, so that notes wrap beside the chart.
 """
@@ -29,10 +32,11 @@ from scenarios.values.units import show_duration
 
 NARROWEST: Final = 24
 WIDEST: Final = 120
+"""``NARROWEST`` and ``WIDEST`` bound the width of the chart column, in characters."""
 COLUMNS_PER_TICK: Final = 9
 WIDEST_NOTE: Final = 60
 FULL: Final = 4
-"""The number of transactions per column from which a load is drawn at full height."""
+"""The fewest transactions in a column that are drawn at full height."""
 
 
 class Glyphs(msgspec.Struct, frozen=True):
@@ -40,10 +44,13 @@ class Glyphs(msgspec.Struct, frozen=True):
 
     nothing: str
     once: str
+    """A single transaction, in a workload that never has two in one column."""
     levels: str
     """Load levels, from low to high."""
     acts: str
+    """A column in which a fault is active."""
     moment: str
+    """A fault that takes no time."""
     on: str
     """The last cell of a fault that continues past the chart."""
 
@@ -55,17 +62,17 @@ ASCII: Final = Glyphs(".", "o", "-+#", "#", "x", ">")
 def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
     """Charts a scenario's load and faults in at most ``width`` columns; in ASCII if ``plain``."""
     load, faults = tuple(loads(scenario)), tuple(planned(scenario))
-    drawn = tuple(fault for fault in faults if not fault.trigger)
-    set_off = tuple(fault for fault in faults if fault.trigger)
+    timed = tuple(fault for fault in faults if not fault.trigger)
+    triggered = tuple(fault for fault in faults if fault.trigger)
     if not load and not faults:
         return Text("nothing happens", style="dim")
-    chart = _Chart(load, drawn, scenario, width, ASCII if plain else UNICODE)
+    chart = _Chart(load, timed, scenario, width, ASCII if plain else UNICODE)
     parts: list[RenderableType] = []
-    if load or drawn:
-        parts.append(chart.table(load, drawn))
-    if set_off:
+    if load or timed:
+        parts.append(chart.table(load, timed))
+    if triggered:
         parts.append(Text("\ntriggered by events", style="dim"))
-        parts.append(_events(set_off))
+        parts.append(_events(triggered))
     return Group(*parts)
 
 
@@ -122,17 +129,19 @@ class _Chart:
         counts = [0] * self._width
         for at_us in times_us:
             counts[self._column(at_us)] += 1
-        most = max(counts)
-        return _styled((self._level(count, most) for count in counts), self._glyphs, "green")
+        peak = max(counts)
+        return _styled((self._level(count, peak) for count in counts), self._glyphs, "green")
 
-    def _level(self, count: int, most: int) -> str:
+    def _level(self, count: int, peak: int) -> str:
+        """Returns the glyph for a column of ``count`` transactions; the busiest has ``peak``."""
         glyphs = self._glyphs
         if not count:
             return glyphs.nothing
-        if most == 1:
+        if peak == 1:
             return glyphs.once
-        # Below that, a steady rate that falls between the columns would look like bursts.
-        full = max(most, FULL)
+        # A low steady rate puts one or two transactions in a column. Scaled to so low a peak, it
+        # would look like bursts.
+        full = max(peak, FULL)
         return glyphs.levels[-(-count * len(glyphs.levels) // full) - 1]
 
     def _bars(self, fault: Planned) -> Text:

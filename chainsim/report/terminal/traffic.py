@@ -1,4 +1,8 @@
-"""The full summary's table of messages, transactions, figures and resources."""
+"""Builds the section "Traffic" of a run's full terminal summary.
+
+It is one table of labelled rows: messages, transactions, waits, view changes and the busiest
+resources.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ from chainsim.support.text.quantities import plural, ppm_percent, seconds
 from consensus.declaring.lookup import known
 
 MIN_SHOWN_WAIT_US: Final = 1_000
-"""Shorter request delays are not shown."""
+"""A reason for which requests waited is shown only if its longest wait is at least this long."""
 
 
 def traffic_table(summary: RunSummary, marks: Marks) -> Table:
@@ -37,6 +41,7 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
         "messages",
         f"{sent.sent:,} sent{gap}{sent.delivered:,} delivered{gap}{sent.dropped:,} dropped",
     )
+    # The protocol's main message types (its ``course``) come first, in their order.
     table.add_row("by type", _counts(sent.by_type, first=protocol.course))
     work = summary.transactions
     counts = f"{work.total}{gap}{work.final:,} final{gap}{work.failed:,} refused"
@@ -57,8 +62,11 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
     for label, text in figure_rows(summary, gap).items():
         table.add_row(label, text)
     waits = {
-        it: wait for it, wait in summary.load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US
+        reason: wait
+        for reason, wait in summary.load.waits_us.items()
+        if wait.max >= MIN_SHOWN_WAIT_US
     }
+    # Waiting in the pool to be proposed is normal, so that alone gets no row.
     if waits.keys() - {"pool"}:
         lines = (
             f"{wait.requests:,} waited {REASONS.get(name, name)} (longest: {seconds(wait.max)})"
@@ -69,8 +77,10 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
         stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
         table.add_row("median steps", Columns(stages, padding=(0, 3)))
     changes, attempted = summary.view_changes, summary.view_changes_attempted
-    count = f"{changes} completed{gap}{attempted} attempted" if attempted > changes else changes
-    table.add_row(protocol.say("view changes"), str(count))
+    count = str(changes)
+    if attempted > changes:
+        count = f"{changes} completed{gap}{attempted} attempted"
+    table.add_row(protocol.say("view changes"), count)
     for resource, label in RESOURCES.items():
         uses = [use for use in summary.resources if use.resource == resource and use.busy_ppm]
         if uses:
