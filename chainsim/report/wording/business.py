@@ -1,4 +1,8 @@
-"""The nouns for kinds of business and of transactions."""
+"""The nouns by which a run's summary calls settlements and transactions.
+
+*Business* is what parties do with assets, such as trades and coupon payments. A *verb* is an action
+in a scenario, such as ``pay``, that sends all the transactions that it needs.
+"""
 
 from __future__ import annotations
 
@@ -28,22 +32,24 @@ NOUNS: Final[dict[Kind, str]] = {
 }
 """The noun for each kind of business."""
 CASH_ISSUE: Final = "cash issue"
+"""The noun for a verb's minting of cash, as opposed to securities or a commodity."""
 
 
 def counted(count: int, noun: str) -> str:
-    """``an auction`` or ``3 auctions``."""
+    """Returns the noun with its article or count: ``an auction`` or ``3 auctions``."""
     if count != 1:
         return plural(count, noun)
     return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
 
 
 def noun_of(types: Iterable[str]) -> str:
-    """The noun that some types of transaction share, or else ``request``."""
+    """Returns the noun that all these transaction types share, or else ``request``."""
     nouns = {tx.NOUNS.get(type_, "request") for type_ in types}
     return nouns.pop() if len(nouns) == 1 else "request"
 
 
 def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str) -> str:
-    """The noun of the verb that asked for some settlements; empty unless verbs asked for all."""
+    """Returns the noun of the verb that makes settlements of this kind. It is empty unless the kind
+    and series are in ``verbs``, which has the business that only verbs asked for."""
     nouns = (verb.noun for verb in VERBS.values() if kind in verb.settlements)
     return next(nouns, "") if VerbBusiness(kind, series) in verbs else ""

@@ -1,4 +1,9 @@
-"""Names the institutions, cities and faults of a run for readers who don't know their ids."""
+"""Replaces ids with names that a report's reader knows, such as "the central bank" or "Abu Dhabi".
+
+A *party* is an institution or investor. It sends transactions through its client node, and may also
+run a validator. ``Names`` looks up the parties of a finished run, and puts their names into the
+phrases for faults and causes.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ ROLES: Final = {
 
 
 def own_system(name: str) -> str:
-    """A phrase for a party's client, since a bank's "client" would be read as its customer."""
+    """Names a party's client node. A bank's "client" would be read as its customer."""
     return f"{name}'s own system"
 
 
@@ -42,22 +47,26 @@ def city_name(city: str) -> str:
 
 
 def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:
-    """Given the role of each institution, returns a phrase for those that their role identifies."""
+    """Maps institution id -> phrase from ``ROLES``, if no other institution has the same role."""
     counts = Counter(roles.values())
     return {id_: ROLES[role] for id_, role in roles.items() if role in ROLES and counts[role] == 1}
 
 
 def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
-    """The names of the parties that have a full name or a unique role, by id."""
+    """Maps party id -> display name, for the parties that have a full name or a unique role."""
     parties = merged(scenario).parties
-    roles = {it.id: it.role for it in summary.nodes} | {it.id: it.role for it in parties}
-    return unique_roles(roles) | distinct_names({it.id: it.name for it in parties if it.name})
+    roles: dict[str, str | None] = {node.id: node.role for node in summary.nodes}
+    roles |= {party.id: party.role for party in parties}
+    full_names = {party.id: party.name for party in parties if party.name}
+    return unique_roles(roles) | distinct_names(full_names)
 
 
 class FaultNames:
-    """Names the institutions in the phrase for a fault. It needs no finished run."""
+    """Describes faults with the names of the institutions that they hit. It needs no finished run,
+    only the validators' ids (``members``) and the display ``names`` by id."""
 
     VERBS = ("was", "were")
+    """The singular and the plural that fill ``{was}`` in the template of a phrase."""
 
     def __init__(self, members: Iterable[str], names: Mapping[str, str]) -> None:
         self._members: Final = set(members)
@@ -81,6 +90,7 @@ class FaultNames:
         if fault.kind == "partition":
             if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
                 template = "the network was split, with {who} on one side"
+            # The phrase names only the smaller side, and no side if there are more than two.
             side = min(fault.groups, key=len, default=())
             fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
             if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
@@ -90,9 +100,10 @@ class FaultNames:
 
         def target(party: str) -> str:
             name = self.party(party)
-            # An institution can go on with its business while only its validator is away.
-            own = {node for node in fault.nodes if party_of(node) == party}
-            if is_absence and name != party and own == {party} and party in self._members:
+            # An institution can go on with its business while only its validator is away. That
+            # validator's node id is the party's id.
+            hit_nodes = {node for node in fault.nodes if party_of(node) == party}
+            if is_absence and name != party and hit_nodes == {party} and party in self._members:
                 name += "'s validator"
             if with_leader and party == fault.leader:
                 return f"{name} (the leader)"
@@ -114,37 +125,38 @@ class Names(FaultNames):
             **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
         }
         super().__init__((node.id for node in summary.nodes), names)
-        self._obscured: Final = summary.party_names
+        self._unspelled_names: Final = summary.party_names
 
     def account(self, id_: str) -> str:
-        """An account's id, with its holder's name if the id doesn't spell that."""
-        return labelled(id_, self._obscured)
+        """Returns an account's id, after its holder's name if the id lost letters of that name."""
+        return labelled(id_, self._unspelled_names)
 
     def in_cause(self, cause: Cause) -> Cause:
-        """A cause with names in place of its ids."""
+        """Returns a copy of the cause of a failure, with names in place of the parties' ids."""
         if move := cause.move:
             move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
             return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
         censor = cause.censor and self.party(cause.censor)
         party, *others = map(self.party, cause.parties)
-        nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
+        nodes = cause.entry_nodes
+        nodes = nodes and tuple((self.party(node), trouble) for node, trouble in nodes)
         return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
 
     def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
-        """An order with the name of its authority in place of the id."""
+        """Returns a copy of an order, such as a freeze, with its authority's name for the id."""
         return replace(order, authority=self.party(order.authority))
 
     def cause(self, cause: Cause) -> str:
         """Describes why a result differs from the run without faults."""
         return wording.cause(self.in_cause(cause))
 
-    def causes(self, found: Iterable[Cause]) -> list[str]:
+    def causes(self, causes: Iterable[Cause]) -> list[str]:
         """Describes several causes; those that read alike are given once."""
-        return list(dict.fromkeys(map(self.cause, found)))
+        return list(dict.fromkeys(map(self.cause, causes)))
 
     def remarks(self, auction: Auction) -> list[str]:
         """Describes an auction's extension, and the bids that came too late."""
-        bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
+        bids = tuple(replace(bid, bidder=self.party(bid.bidder)) for bid in auction.late_bids or ())
         return list(replace(auction, late_bids=bids).remarks())
 
 

@@ -1,4 +1,9 @@
-"""Says what each fault of a run did, and when."""
+"""Describes each fault of a run and its period, for the summary's timeline and the charts.
+
+A ``FaultLine`` records one active period of a fault. Its *deed* is the phrase for what it did, such
+as "Manila and Cebu were down". ``Deeds`` counts the acts of one Byzantine validator, so that the
+phrase can say what the validator really did, which may be less than the scenario told it to do.
+"""
 
 from __future__ import annotations
 
@@ -35,14 +40,14 @@ _PROPOSALS: Final = {
     "remove-validator": "the removal of {who} was proposed",
     "rotate-key": "a new key for {who} was proposed",
 }
-"""These faults only ask for a change, which takes effect later or never."""
+"""Phrase templates for the faults that only ask for a change, which takes effect later or never."""
 EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
-"""The faults whose period says nothing, because they act at its start."""
+"""The kinds of fault that act only at their start, and so are shown as an instant."""
 
 
 def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
-    """A time for a sentence. It names the day only in a run of several real days, and only if
-    ``since_us``, the time that was last given, is on another one."""
+    """Formats a time for a sentence. The day is added only if the run spans several 24-hour days,
+    and ``since_us``, the time that the text last mentioned, is not on the same day."""
     clock = summary.clock
     local = clock.moment(at_us)
     is_one_day = clock.date(0) == clock.date(max(at_us, summary.virtual_time_us))
@@ -58,7 +63,7 @@ def by_deed(
     scenario: Scenario | None,
     targets: Callable[[FaultLine], tuple[str, ...]] = lambda _: (),
 ) -> dict[tuple[tuple[str, ...], str], list[FaultLine]]:
-    """The periods of the faults that had an effect, by their ``targets`` and their phrase."""
+    """Groups the periods of the faults that had an effect, by ``(targets(period), phrase)``."""
     grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
     for line in drawn_faults(summary):
         deed = deed_of(line, names, scenario) + line.at_standbys
@@ -67,9 +72,11 @@ def by_deed(
 
 
 def drawn_faults(summary: RunSummary) -> list[FaultLine]:
-    """The periods of the faults that had an effect, in the order of their times. Lanes and charts
-    all draw these, each over its ``drawn_span``, so that they agree."""
-    planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
+    """Returns the periods of the faults that had an effect, earliest first. The timeline and all
+    charts draw these, each over its ``drawn_span``, so that they agree."""
+    planned = _merge_simultaneous(
+        fault for fault in summary.faults if fault.began and not fault.no_effect
+    )
     done = [line for fault in planned for line in as_done(fault)]
     return sorted(done, key=lambda line: line.from_us)
 
@@ -82,7 +89,8 @@ def drawn_span(fault: FaultLine, end_us: int) -> tuple[int, int]:
 
 
 def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
-    """By a party's name: the clause on its crash or isolation, if the run has no other fault."""
+    """Returns ``{party name: clause on the fault}`` if the run's only effective fault crashed or
+    isolated a single party; otherwise an empty dict."""
     match summary.effective_faults:
         case [line] if line.kind in ("crash", "isolate") and not line.places:
             party, *others = {party_of(node) for node in line.nodes}
@@ -91,15 +99,15 @@ def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
     return {}
 
 
-def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
+def _merge_simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
     """Merge the faults of one kind that begin and end together."""
     groups: dict[object, list[FaultLine]] = {}
     for line in lines:
         key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
-        hits_both = line.standbys is not UNSET
-        # Faults on messages differ in their settings, and not only in their nodes.
-        own = line.index if line.kind in ("mangle", "link", "outsider") else None
-        groups.setdefault((key, own, hits_both), []).append(line)
+        hits_standby_sites = line.standbys is not UNSET
+        # Faults on messages differ in their settings too, so their index keeps them apart.
+        index = line.index if line.kind in ("mangle", "link", "outsider") else None
+        groups.setdefault((key, index, hits_standby_sites), []).append(line)
     return map(_merged, groups.values())
 
 
@@ -109,25 +117,27 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
     is_one_fault = len({line.index for line in lines}) == 1
     # The settings of one fault don't describe the others, so a merged line refers to none.
     index = lines[0].index if is_one_fault else -1
-    deeds = tuple(each for line in lines for each in line.deeds or ())
+    deeds = tuple(entry for line in lines for entry in line.deeds or ())
     standbys = tuple(node for line in lines for node in line.standbys or ())
     merged = replace(lines[0], nodes=nodes, targets=targets, index=index)
     return replace(merged, deeds=deeds or UNSET, standbys=standbys or UNSET)
 
 
 def as_done(line: FaultLine) -> Iterator[FaultLine]:
-    """Yield a Byzantine fault as its validators carried it out: a line for each ``Behaviour.DEED``
-    that fits some of them, from their first act to their last. Other faults stay as they are."""
+    """Splits a Byzantine fault by what its validators really did. Yields one line for each
+    behaviour that describes some of them, lasting from their first act to their last. Other faults
+    are yielded unchanged."""
     if not line.deeds:
         yield line
         return
     by_behaviour: dict[str, list[Deeds]] = {}
     for deeds in line.deeds:
         if deeds.counts:
-            by_behaviour.setdefault(_fitting(line.behaviour, deeds), []).append(deeds)
+            by_behaviour.setdefault(_shown_behaviour(line.behaviour, deeds), []).append(deeds)
     for behaviour, group in by_behaviour.items():
         done = replace(line, behaviour=behaviour, deeds=tuple(group)).as_carried_out()
-        # A validator that withholds messages is as silent while it has none to send.
+        # A validator that only withholds is silent from the fault's start, even before it has a
+        # message to withhold.
         if all(map(_only_withheld, group)):
             done = replace(done, from_us=line.from_us)
         else:
@@ -135,8 +145,9 @@ def as_done(line: FaultLine) -> Iterator[FaultLine]:
         yield done
 
 
-def _fitting(behaviour: str, deeds: Deeds) -> str:
-    """The behaviour whose phrase says what a validator did; usually its own."""
+def _shown_behaviour(behaviour: str, deeds: Deeds) -> str:
+    """Returns the behaviour whose phrase best says what a validator did. Usually that is the
+    ``behaviour`` that the scenario gave it."""
     if not deeds.attacked and "ignored" in deeds.counts:
         return Veto.NAME
     if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
@@ -163,25 +174,27 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
 
 
 def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> str:
-    """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
-    # Up to release 0.9.0, a run counted all altered messages of a fault together. That doesn't show
-    # a conflict, or which members of a group acted, unless they act as one.
+    """Returns the phrase for a fault. With the ``scenario``, it includes the fault's settings."""
+    # Runs stored by releases up to 0.9.0 have no ``deeds``, only a total of altered messages. A
+    # total shows neither conflicting votes, nor which of several separate validators acted.
     traits = traits_of(line.behaviour)
     is_group = len(line.nodes) > 1 and bool(line.behaviour) and not traits.SHARES_KEYS
     only_votes = set(traits.ATTACKS_WITH) == {Vote}
     if not line.deeds and (is_group or only_votes):
         template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
         return names.fault(line, template, with_leader=True)
-    # For a fork or a false result, keeping a request out is only the means.
+    # A behaviour that aims at a fork or a false result censors only as a means, and so keeps its
+    # usual phrase.
     if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)
         victims = names.of(entry.party for entry in line.censored)
         # The sender of a membership change is not its subject.
-        link = "sent by" if all(it.type == "VALIDATOR_UPDATE" for it in line.censored) else "of"
+        is_membership = all(entry.type == "VALIDATOR_UPDATE" for entry in line.censored)
+        link = "sent by" if is_membership else "of"
         return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {link} {victims}"
     template = _PROPOSALS.get(line.kind, "")
-    if is_users(line.behaviour):
+    if is_users(line.behaviour):  # an attack that the user wrote
         return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
     if traits.DEED:
         template = "{who} " + traits.DEED
@@ -216,6 +229,7 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
 
 
 def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:
+    """Names the messages that a fault hit, such as ``all messages from the leader``."""
     words = []
     if isinstance(fault, Mangle) and fault.type:
         words.append(listed([type_.upper() for type_ in several(fault.type)]))
@@ -237,6 +251,7 @@ def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -
 
 
 def _fate(fault: Mangle | Link) -> str:
+    """Says what a fault did to its messages, such as ``duplicated or delayed``."""
     fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
     if isinstance(fault, Link) and fault.loss == PPM:
         return "lost"

@@ -1,4 +1,9 @@
-"""Puts a ``Fork`` into words: who is on which side, who is guilty, and whose money is in doubt."""
+"""Describes a fork of the chain, for the top of a run's summary and report.
+
+The text says which validators hold each *branch* (one of the conflicting chains), which are proven
+guilty, and which balances differ between the branches. In all functions, ``name`` turns an id into
+a display name, and ``cheats`` are the validators with signed proof of any misbehaviour.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,9 @@ _WITHOUT_CULPRITS: Final = {
     "no-forensics": "this protocol has no forensics, so no validator can be proven guilty",
     "diverged": "a software bug explains the difference, so no validator is guilty of it",
 }
+"""The reason why no culprit is named, for each value of ``Fork.inquiry``."""
 _CONTRASTS: Final = {"order": "order of transactions", "time": "timestamp"}
+"""Readable names for the ways in which two versions of a block can differ."""
 
 
 class ForkAccount(NamedTuple):
@@ -38,28 +45,30 @@ class ForkAccount(NamedTuple):
     trunk: str
     """The last block that the branches share."""
     branches: tuple[str, ...]
+    """A line for each branch, with its height and its validators."""
     findings: tuple[str, ...]
     """A paragraph each on the validators without a branch, on guilt, and on the money in doubt."""
     balances: tuple[tuple[str, ...], ...]
     """The headings and rows of the table of the largest differences; empty if there are none."""
     remarks: str
+    """Sentences on the transactions that differ, and on which branch the run's figures describe."""
 
 
 def account_of(
     fork: Fork, clock: Clock, cheats: Sequence[str], *, has_assets: bool, name: Name = str
 ) -> ForkAccount:
-    """Tells a fork. ``cheats`` are the validators against which the run has any other proof."""
+    """Returns all the texts on a fork. Money is mentioned only if the run ``has_assets``."""
     differences = fork.differences
     state = f"honest nodes hold {spelled(fork.ledgers)} different ledgers"
     if fork.ledgers < 2:
         state = "the honest nodes have since left all but one of its branches"
     trunk = f"block {fork.height - 1:,}" if fork.height > 1 else "genesis"
-    doubt = _doubt(fork, name) if has_assets else ()
+    doubt = _money_in_doubt(fork, name) if has_assets else ()
     remarks = list(_transactions(differences, fork)) if differences else []
     if has_assets:
         remarks.append(f"the figures of money were measured {scope_with_holders(fork, name)}")
     remarks.append("the figures of service count all branches together")
-    findings = map(sentences, (_outside(fork, cheats, name), guilt(fork, cheats, name), doubt))
+    findings = map(sentences, (_unplaced(fork, cheats, name), guilt(fork, cheats, name), doubt))
     return ForkAccount(
         heading=sentences([f"at {clock.at(fork.at_us)}, {headline(fork)}: {state}"]),
         trunk=trunk if differences else "...",
@@ -71,7 +80,8 @@ def account_of(
 
 
 def side(summary: RunSummary, node: NodeLine) -> str:
-    """A node's state after a fork, when heights don't show who has caught up; otherwise empty."""
+    """Returns a node's status after a fork, such as ``on branch A``; empty without a fork. It is
+    shown because heights on different branches don't tell who has caught up."""
     fork, down = summary.fork, "" if node.up else f", {node.standing or 'down'}"
     if node.untraced or not (fork or summary.has_unrecorded_fork):
         return ""
@@ -95,7 +105,8 @@ def _branch(branch: Branch, name: Name) -> str:
     return f"branch {branch.name}, up to block {branch.height:,}: {'; '.join(holders)}"
 
 
-def _outside(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+def _unplaced(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+    """Yields clauses on the validators that are assigned to no branch."""
     if fork.on_no_branch:
         yield f"on no branch: {few_names(fork.on_no_branch, name)}, whose blocks fit more than one"
     if unproven := [id_ for id_ in fork.not_compared if id_ not in (*fork.culprits, *cheats)]:
@@ -112,13 +123,13 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
         yield NOT_GUILTY
     else:
         yield _WITHOUT_CULPRITS[fork.inquiry]
-    if not set(fork.culprits).issubset(fork.not_compared):
+    if not set(fork.culprits).issubset(fork.not_compared):  # a culprit counts as honest
         yield "a proof shows no intent: a restart can make a validator forget its votes"
     if others := [id_ for id_ in cheats if id_ not in fork.culprits]:
         yield f"other signed messages prove that {few_names(others, name)} cheated"
 
 
-def _doubt(fork: Fork, name: Name) -> Iterator[str]:
+def _money_in_doubt(fork: Fork, name: Name) -> Iterator[str]:
     if fork.differences is None:
         yield "the recorded blocks don't show which balances differ"
         return
@@ -147,19 +158,21 @@ def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
 
 
 def contrast(differences: Differences, fork: Fork) -> Iterator[str]:
-    """Yields a clause on what tells the branches apart, if no balance does."""
+    """Yields a clause on how the first conflicting blocks differ, if all balances agree."""
     if differences.first_block and not differences.balances:
-        what = listed([_CONTRASTS.get(it, it) for it in differences.first_block])
+        what = listed([_CONTRASTS.get(aspect, aspect) for aspect in differences.first_block])
         yield f"the versions of block {fork.height:,} differ in their {what}"
 
 
 def _transactions(differences: Differences, fork: Fork) -> Iterator[str]:
+    """Yields clauses on the transactions whose presence or result differs between branches."""
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
         is_reordered = differences.balances and fork.inquiry != "diverged"
         order = ", but in another order or in other blocks" if is_reordered else ""
         yield f"{up_to}, the branches have the same transactions{order}"
         yield from contrast(differences, fork)
+    # ``codes`` has a transaction's result on each branch, or None where it is missing.
     if lacking := sum(None in transaction.codes for transaction in disputed):
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"
     if changed := len(disputed) - lacking:

@@ -1,4 +1,7 @@
-"""Words a change of a licence or of the validator set, and what a lost licence left stranded."""
+"""Describes changes of a firm's licence and of the validator set, for a run's summary.
+
+Customers' holdings are *stranded* if they are kept by a custodian whose licence is not in force.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +29,7 @@ _DECISIONS: Final = {
     "REVOKED": "the regulator revoked the licence of {}",
     "LAPSED": "the regulator let the no-objection certificate of {} lapse",
 }
+"""The clause for each new state of a licence; ``{}`` stands for the firms."""
 
 
 def licence_template(change: LicenceChange) -> str:
@@ -36,7 +40,7 @@ def licence_template(change: LicenceChange) -> str:
 
 
 def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) -> str:
-    """A clause on who joined or left the validators; ``name`` lists nodes."""
+    """Says who joined or left the validator set. ``name`` turns node ids into a list of names."""
     sides = {"joined": change.joined, "left": change.left}
     what = listed([f"{name(ids)} {verb}" for verb, ids in sides.items() if ids])
     return f"{what} the validators"
@@ -45,11 +49,13 @@ def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) 
 def holdings(amounts: Iterable[AssetTotal], summary: RunSummary) -> str:
     """Lists amounts of several assets."""
     decimals = summary.money.details.decimals
-    return listed(first_few(spoken(it.amount, it.asset, it.unit, decimals) for it in amounts))
+    texts = (spoken(total.amount, total.asset, total.unit, decimals) for total in amounts)
+    return listed(first_few(texts))
 
 
 def stranded_by_faults(summary: RunSummary, names: Names) -> str:
-    """The clause on the holdings that are stranded only with the faults; empty without any."""
+    """Returns a clause on the holdings that are stranded in this run, but not in the same run
+    without faults; empty if there are none."""
     firms = (summary.highlights or Highlights()).stranded_by_faults or ()
     places = [
         f"{holdings(firm.holdings, summary)} stranded at {names.party(firm.custodian)}"
@@ -61,7 +67,7 @@ def stranded_by_faults(summary: RunSummary, names: Names) -> str:
 
 
 def stranded(summary: RunSummary, names: Names) -> list[str]:
-    """The clauses on what lost licences have left stranded."""
+    """Returns a clause for each of the first few firms with stranded holdings at the run's end."""
     branch = f" {scope(summary.fork)}" if summary.fork else ""
     clauses = []
     for firm in (summary.highlights or Highlights()).custody or ():

@@ -1,4 +1,8 @@
-"""Says what came of a run's unsafe ``consensus.quorum``."""
+"""Describes the effect of an unsafe quorum, for a run's summary.
+
+A scenario can set ``consensus.quorum`` lower than the protocol needs for safety. The certificates
+of its blocks are then *short*: they have too few votes, whether or not the chain forks.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +19,13 @@ def has_only_short_certificates(summary: RunSummary) -> bool:
 
 
 def quorum_verdict(summary: RunSummary) -> Iterator[str]:
-    """The closing line's phrase on an unsafe quorum."""
+    """Yields the phrase on an unsafe quorum for the summary's last line, if the run has one."""
     if unsafe := summary.unsafe_quorum:
         effect = ": the certificates are too short, but nothing forked"
         yield unsafe.blame + (effect if has_only_short_certificates(summary) else "")
 
 
 def quorum_alarm(summary: RunSummary) -> Iterator[str]:
-    """The story's clause on an unsafe quorum, unless the account of a fork has it."""
+    """Yields the explanation of an unsafe quorum, unless the text on a fork already has it."""
     if summary.unsafe_quorum and not (summary.fork and summary.fork.unsafe_quorum):
         yield summary.unsafe_quorum.explanation

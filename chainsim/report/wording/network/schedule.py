@@ -1,4 +1,12 @@
-"""Puts the account of a run of the protocol alone into sentences, for terminal and report."""
+"""Narrates a scripted run of a consensus protocol, step by step, for the terminal and the report.
+
+Such a run has no ledger or clients. It follows a *schedule*, a list of deliveries, time-outs and
+restarts, which is usually a counterexample that a search has saved. The run's *account* has one
+``Line`` for each action, and each becomes a sentence such as "v1 crashes before the next action."
+
+A *token* is a short string that stands for a batch of requests. A *lie* is a message that a
+Byzantine node has forged. A *twin* is a second copy of a Byzantine node.
+"""
 
 from __future__ import annotations
 
@@ -33,23 +41,23 @@ OPERATIONS: Final = {
     "below-quorum": "one vote short of a quorum",
     "reversed": "reversed",
 }
-"""Describes the value that each operation of a lie makes."""
+"""The phrase for each operation with which a Byzantine node can falsify a field of a message."""
 
 
 def participants(run: ScheduleRun) -> str:
     """Says who is Byzantine, and explains the names of twins."""
-    own = "An honest node always hears itself."
+    note = "An honest node always hears itself."
     if not run.byzantine:
-        return f"No validator is Byzantine. {own}"
+        return f"No validator is Byzantine. {note}"
     sentence = f"{_listed(run.byzantine)} {_verb(run.byzantine, 'is', 'are')} Byzantine."
     twins = sorted({node for line in run.account for node in line.nodes if node.endswith(TWIN)})
     for twin in twins:
         sentence += f" {twin} is a second copy of {twin.removesuffix(TWIN)}, with its own state."
-    return f"{sentence} {own}"
+    return f"{sentence} {note}"
 
 
 def ending(run: ScheduleRun) -> str:
-    """Says what became of a run that violated nothing."""
+    """Says how a run without a violation ended, and how many of its steps were skipped."""
     skipped = f"It took all {plural(run.steps, 'step')}."
     if run.skipped:
         skipped = (
@@ -62,7 +70,8 @@ def ending(run: ScheduleRun) -> str:
 
 
 def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
-    """Yield each line with its sentence, and with its round where that changes."""
+    """Yields ``(label, line, sentence)`` for each line. The label names the round, and is empty
+    while that stays the same. It also names the log index if the run gets beyond the first."""
     has_indexes = any(line.index > 1 for line in account if line.round is not None)
     shown, index = None, 0
     for line in account:
@@ -77,16 +86,17 @@ def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
 
 
 def chains(account: Sequence[Line]) -> list[str]:
-    """Draw the last decision's chain below the first one that conflicts with it; empty unless the
-    protocol names the parents of its blocks."""
+    """Draws a fork in two lines of text: the first decided chain that conflicts with the last one,
+    and below it that last one. Empty without a fork, or if the protocol's blocks name no
+    parents."""
     decisions = [line for line in account if line.chain]
     for first in decisions:
         last = decisions[-1]
         pairs = zip(first.chain, last.chain, strict=False)
-        shared = next((place for place, (one, other) in enumerate(pairs) if one != other), 0)
+        shared = next((place for place, (left, right) in enumerate(pairs) if left != right), 0)
         if shared:
             trunk = " ── ".join(first.chain[:shared][-MAX_TRUNK:])
-            upper, lower = (" ── ".join(it.chain[shared:]) for it in (first, last))
+            upper, lower = (" ── ".join(line.chain[shared:]) for line in (first, last))
             return [
                 f"{trunk} ─┬─ {upper}, decided by {_listed(first.nodes)}",
                 f"{' ' * len(trunk)}  └─ {lower}, decided by {_listed(last.nodes)}",
@@ -95,7 +105,7 @@ def chains(account: Sequence[Line]) -> list[str]:
 
 
 def sentence(line: Line) -> str:
-    """One line of the account."""
+    """Describes a line's action, with the content of any blocks that it is the first to name."""
     return with_blocks(_event(line), line.blocks)
 
 
@@ -112,7 +122,8 @@ def _event(line: Line) -> str:
             return f"{cause}{who} {_verb(nodes, 'sends', 'send')} {subject}{_arrivals(line)}."
         case "late":
             heard = (
-                f"{it.node} from {_listed([*dict.fromkeys(it.senders)])}" for it in line.arrivals
+                f"{arrival.node} from {_listed([*dict.fromkeys(arrival.senders)])}"
+                for arrival in line.arrivals
             )
             of_round = "" if line.round is None else f" of round {line.round}"
             blocks = f" ({_listed(line.carried)})" if line.carried else ""
@@ -153,6 +164,7 @@ def _tokens(line: Line) -> str:
 
 def _arrivals(line: Line) -> str:
     """The end of a send's sentence: who received the message, and who missed it."""
+    # ``complete`` has the nodes that heard every sender.
     complete, clauses = [], []
     for arrival in line.arrivals:
         others = sorted({sender for sender in arrival.senders if sender != arrival.node})
@@ -170,6 +182,7 @@ def _arrivals(line: Line) -> str:
 
 
 def _change(field: FalseField) -> str:
+    """Describes one falsified field of a message: its true value, and what replaced it."""
     if field.source:
         return f"{field.name} was {field.true}, and now comes from {field.source}"
     return (

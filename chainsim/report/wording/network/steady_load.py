@@ -1,4 +1,8 @@
-"""Words how a network served a steady load, for the summary and the tables of ``--vary``."""
+"""Describes how a network served a steady load, for the summary and the tables of ``--vary``.
+
+A *load* is a workload with a rate. Its *arrivals* (requests, transfers or trades) are *offered* at
+that rate, and *served* once they have a result. The network either *keeps up* or *falls behind*.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ GAP: Final = " · "
 TOO_SHORT: Final = "too short to tell"
 UNKNOWN: Final = "unknown"
 WHOLE_FROM_PER_HOUR: Final = 100 * 3600
-"""From this rate on, tenths are noise."""
+"""From this hourly rate on (100/s), rates are shown in whole numbers per second."""
 
 
 class Limit(NamedTuple):
@@ -25,7 +29,7 @@ class Limit(NamedTuple):
     name: str
     """The tested setting or the fault that limited the rate served; empty if none is known."""
     detail: str = ""
-    """The gain from relieving that setting, or else what was measured."""
+    """The gain that a trial with a higher limit showed, or else what was measured."""
 
 
 _OF_DELAYS: Final[dict[Delay, Limit]] = {
@@ -35,10 +39,11 @@ _OF_DELAYS: Final[dict[Delay, Limit]] = {
     "request_window": Limit("", f"requests waited mostly for their clients' {WINDOW_SETTING}"),
     "network": Limit(""),
 }
+"""The limit to report for each main cause of delay, if no bottleneck explains more."""
 
 
 def rate(per_hour: int | None, things: str = "") -> str:
-    """A load's rate, such as ``3,000/s`` or ``30/min``."""
+    """Formats a rate, such as ``3,000/s`` or ``30/min``. ``things`` is an optional noun."""
     if per_hour is None:
         return UNKNOWN
     if per_hour < WHOLE_FROM_PER_HOUR:
@@ -53,9 +58,10 @@ def limit_of(load: ServedLoad) -> Limit | None:
     bottleneck, of_delay = load.bottleneck, _OF_DELAYS[load.delay]
     if bottleneck is None:
         return of_delay
-    if bottleneck.relief:
+    if bottleneck.relief:  # a trial with another value of the setting confirmed the limit
         return Limit(bottleneck.relief.setting, bottleneck.description)
-    # A saturated resource also holds up later steps, so those count only without one.
+    # A saturated resource can itself cause the delay, such as waits for earlier steps. So the delay
+    # is named as the limit only if no resource is saturated.
     if of_delay.name and bottleneck.resource == "none":
         return of_delay
     return Limit("", bottleneck.description)
@@ -73,15 +79,15 @@ def keeps_up_cell(load: ServedLoad) -> str:
 def load_text(
     load: ServedLoad, figures: Mapping[str, Measured], moment: Callable[[int], str]
 ) -> str:
-    """The text of the summary's row in a load test. ``figures`` has the load's percentiles, if it
-    has any, and ``moment`` words a time of the run."""
+    """Returns the lines on the load in the summary of a load test. ``figures`` has the load's
+    percentiles, if it has any, and ``moment`` formats a time of the run."""
     lines = [_rates(load)]
     if load.transactions_each > 1:
         transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")
         lines.append(f"the offer is {transactions}")
-    times = (f"{it} {figures[name]}" for it, name in LOAD_PERCENTILES.items() if name in figures)
+    times = (f"{label} {figures[key]}" for label, key in LOAD_PERCENTILES.items() if key in figures)
     lines += [GAP.join(times), GAP.join(_shortfalls(load)), _verdict(load, moment)]
-    if load.probed_us:
+    if load.probed_us:  # a second, longer load was tried
         length = long_duration(load.probed_us)
         if load.needs_us:
             lines.append(f"a longer load of {length} gave no verdict")
@@ -93,7 +99,7 @@ def load_text(
 
 
 def brief_load_text(load: ServedLoad) -> str:
-    """The text of the summary's row if the load is only a part of the scenario."""
+    """Returns the shorter text for a run that is no load test: the rates, and any limit."""
     return "\n".join(filter(None, (_rates(load), _falling_behind(load))))
 
 
@@ -119,6 +125,7 @@ def _falling_behind(load: ServedLoad) -> str:
 
 
 def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
+    """Says whether the network kept up, or which duration to try if the load was too short."""
     if load.needs_us:
         return f"{TOO_SHORT} whether it keeps up; try {DURATION} {load.needs_us // SECOND_US}s"
     if not load.kept_up_us:
@@ -129,7 +136,8 @@ def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
 
 
 def _shortfalls(load: ServedLoad) -> Iterator[str]:
-    """The arrivals that did not succeed. A refusal counts as served, so it must be shown."""
+    """Yields counts of the arrivals that did not succeed. The rate served includes refusals, and so
+    would hide them."""
     if load.lacked_funds:
         yield f"{load.lacked_funds:,} refused because the payers ran out of cash or securities"
     if others := load.refused - load.lacked_funds:

@@ -1,4 +1,9 @@
-"""Says what the nodes under a fault are: validators, candidates, observers or clients."""
+"""Describes the targets of a fault for its *lane*, which is its row in the summary's timeline.
+
+A lane has a label with the ids of the nodes or cities, and a remark that says what those nodes are
+and what happened, such as ``validator (leader) down``. A node is a validator, a candidate (which
+waits to become one), an observer or a client.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +22,18 @@ from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 
 ID_CELLS: Final = 18
-"""The room for the ids of the nodes of one kind."""
+"""The maximum width, in terminal columns, of a list of node ids in a remark."""
 
 
 class Targets(Names):
-    """Words a fault for a lane, whose label has the ids: ``validator (leader) down``."""
+    """Describes faults by the kinds of their nodes, where ``Names`` names the institutions."""
 
     def __init__(self, summary: RunSummary, scenario: Scenario | None) -> None:
         super().__init__(summary)
         self._summary: Final = summary
         self._highlights: Final = summary.highlights or Highlights()
-        self._observers: Final = {it.id for it in summary.observers}
-        self._observers.update(it.id for it in summary.watchers)
+        self._observers: Final = {observer.id for observer in summary.observers}
+        self._observers.update(observer.id for observer in summary.watchers)
         self._candidates: Final = set(newcomers(scenario).nodes if scenario else ())
         for fault in summary.faults:
             if fault.kind == "add-validator":
@@ -41,13 +46,14 @@ class Targets(Names):
         return listed(first_few(map(shown_node, nodes))) or "a participant"
 
     def shown(self, fault: FaultLine) -> tuple[str, ...]:
-        """The cities or nodes that a lane names. If the remark says which of a party's nodes were
-        hit, the party's id is enough."""
+        """Returns the cities or nodes for a lane's label. If the fault's phrase says what kind of
+        node was hit, the label needs only the id of the node's party."""
         name = party_of if "{who}" in traits_of(fault.kind).PHRASE else shown_node
         targets = fault.places or [name(node).removeprefix("city:") for node in _hit(fault)]
         return tuple(dict.fromkeys(targets)) or ("network",)
 
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        """Returns a lane's remark on a fault, such as ``2 validators down``."""
         if fault.kind == "partition":
             is_even = len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1])
             template = "network split, with {who} on one side" if is_even else "{who} cut off"
@@ -63,7 +69,7 @@ class Targets(Names):
         words = ["sites" if sites[1:] else "site"] if sites else []
         for kind, members in by_kind.items():
             notes = []
-            # The label may have only the cities, or not say which of its ids is of this kind.
+            # The remark adds ids if the label has only cities, or mixes nodes of several kinds.
             if sites or fault.places or (len(by_kind) > 1 and self.shown(fault)[1:]):
                 notes.append(fit_names([party_of(node) for node in members], ID_CELLS))
             if with_leader and fault.leader in members:
@@ -76,19 +82,21 @@ class Targets(Names):
     def _validators_in(self, cities: Sequence[str], fault: FaultLine) -> list[str]:
         """The validators that ran in these cities when a fault began."""
         places = {node.id: node.city for node in self._summary.nodes if node.id in fault.nodes}
-        for move in self._highlights.moves or ():
+        for move in self._highlights.moves or ():  # switches to a standby site
             if move.node in places and move.at_us <= fault.from_us:
                 places[move.node] = move.city
         return [node for node, city in places.items() if city in cities]
 
     def _kind(self, node: str, at_us: int) -> str:
+        """Returns the noun for what a node was at the time ``at_us``."""
         if _is_selector(node):  # A run doesn't record which nodes were on which side.
             return "validator" if node == "primary" else "nodes"
         for change in reversed(self._highlights.reconfigurations):
             if change.at_us <= at_us and node in (*change.joined, *change.left):
                 return "validator" if node in change.joined else "former validator"
-        founders = (it for it in self._summary.nodes if not it.terms or it.terms[0].from_height < 2)
-        if any(founder.id == node for founder in founders):
+        # A founder has been in the validator set since block 1.
+        entries = (entry for entry in self._summary.nodes if entry.id == node)
+        if any(not entry.terms or entry.terms[0].from_height < 2 for entry in entries):
             return "validator"
         if node in self._candidates:
             return "candidate"
@@ -96,17 +104,18 @@ class Targets(Names):
 
 
 def _hit(fault: FaultLine) -> Sequence[str]:
-    if fault.groups[1:]:  # the others are cut off from the largest side
+    """Returns the nodes or cities that a fault hit. ``groups`` are the sides of a partition."""
+    if fault.groups[1:]:  # all sides but the largest count as cut off
         return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
     if not fault.groups:
         return fault.nodes
     (side,) = fault.groups
-    # Without a bridge, the fault's nodes are those that the selectors of its only side chose.
+    # If the side is the fault's whole target, ``nodes`` has the nodes that its selectors chose.
     if side == fault.targets and any(map(_is_selector, side)):
         return fault.nodes
     return side
 
 
 def _is_selector(name: str) -> bool:
-    """Whether a partition's side has a name such as ``random:2``, which is no node or city."""
+    """Whether a name is a rule for choosing nodes, such as ``random:2``, and no node or city."""
     return name == "primary" or (":" in name and not name.startswith("city:"))

@@ -1,1 +1,1 @@
-"""Words the outcome of a run: its closing line, concerns, alarms and notes."""
+"""Describes a run's outcome: its verdict, the failed checks, the warnings and lesser notes."""

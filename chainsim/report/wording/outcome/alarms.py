@@ -1,6 +1,10 @@
-"""Describes broken rules and doubts about a run, without jargon.
+"""Describes a run's failed checks without jargon, for the opening of its summary.
 
-A failure is reported as one even if the scenario expects it.
+An *alarm* is a clause that the reader must see before any figure: a violated property, an early end
+of the run, or a run that proves nothing. A failure is reported even if the scenario expects it.
+
+A split of the ledger is *repaired* if the honest validators later agree again; the failed check
+then has a ``repair`` text.
 """
 
 from __future__ import annotations
@@ -19,10 +23,14 @@ from chainsim.support.text.prose import listed
 from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
 
-BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}
-"""Phrase for each violated property, most severe first."""
+BROKEN: Final = {
+    check.name: check.phrase for check in sorted(RANKS, key=RANKS.__getitem__) if check.phrase
+}
+"""The phrase for the failure of each check, by the check's name, most severe first."""
 DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_ownership)
+"""The checks whose failure makes it uncertain who owns what."""
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
+"""The checks of money that can fail although all holdings add up."""
 
 UNEXECUTED_CONFLICT: Final = (
     "honest validators decided conflicting blocks, but their ledgers show no second branch"
@@ -58,7 +66,8 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
         yield "the run was interrupted, so this covers only the part that ran"
     elif summary.ended == "failed":
         yield "the simulator failed before the end, so this covers only the part that ran"
-    yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
+    repairs = (check.repair for check in summary.checks if check.repair)
+    yield from (f"the ledger split for a time: {repair}" for repair in repairs)
     yield from violations(summary)
     yield from quorum_alarm(summary)
     if summary.has_unrecorded_fork:
@@ -78,52 +87,53 @@ def violations(summary: RunSummary) -> list[str]:
     checks are omitted after a fork, because they then compare different branches."""
     failed = {check.name: check for check in _failures(summary)}
     if _has_forked(summary):
-        told = ("money", "safety") if summary.fork else ("money",)  # by the account of the fork
-        failed = {name: check for name, check in failed.items() if check.kind not in told}
+        # The separate text on a recorded fork covers the checks of safety.
+        omitted = ("money", "safety") if summary.fork else ("money",)
+        failed = {name: check for name, check in failed.items() if check.kind not in omitted}
     never_ran = "durability" in failed and failed["durability"].categories == (NEVER_EXECUTED,)
     if never_ran or has_only_false_receipts(summary):  # the ledger can't lose what it never held
         failed.pop("durability", None)
-    found: dict[str, str] = {}
+    by_kind: dict[str, str] = {}
     if summary.fork is None and "agreement" in failed and _has_forked(summary):
-        found["safety"] = UNEXECUTED_CONFLICT
+        by_kind["safety"] = UNEXECUTED_CONFLICT
     for name in sorted(failed, key=[*BROKEN, *failed].index):
         kind = failed[name].kind
         if kind == "liveness":
-            found.setdefault(kind, BROKEN.get(name) or _stall(summary, failed.values()))
-        elif _is_users(failed[name]):
-            found.setdefault(
-                "own", f"the run broke the rule {name} {failed[name].findings[0].text}"
-            )
+            by_kind.setdefault(kind, BROKEN.get(name) or _stall(summary, failed.values()))
+        elif _is_user_written(failed[name]):
+            finding = failed[name].findings[0].text
+            by_kind.setdefault("user-written", f"the run broke the rule {name} {finding}")
         elif kind != "coverage":
-            found.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
+            by_kind.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
     if "client-history" in failed and not _has_forked(summary):
-        # On one ledger, this is what users noticed, and it may explain the graver check.
-        found = {"users": BROKEN["client-history"], **found}
-    return list(dict.fromkeys(found.values()))
+        # Without a fork, the clients' view comes first: it may explain a graver failed check.
+        by_kind = {"users": BROKEN["client-history"], **by_kind}
+    return list(dict.fromkeys(by_kind.values()))
 
 
 def _failures(summary: RunSummary) -> list[CheckLine]:
     """The failed checks, except those that only restate a repaired split."""
-    failed = [it for it in summary.checks if not it.ok]
-    if any(it.repair for it in failed):
-        failed = [it for it in failed if it.name not in ("agreement", "equal-state-roots")]
-        if not _has_forked(summary):  # the lasting blocks have what durability missed in the others
-            failed = [it for it in failed if it.categories != ("replaced",)]
+    failed = [check for check in summary.checks if not check.ok]
+    if any(check.repair for check in failed):
+        failed = [check for check in failed if check.name not in ("agreement", "equal-state-roots")]
+        # Without a fork, a transaction lost with a replaced block is in the block that lasted.
+        if not _has_forked(summary):
+            failed = [check for check in failed if check.categories != ("replaced",)]
     return failed
 
 
 def _has_forked(summary: RunSummary) -> bool:
     """Whether the chain is split, or a block that was decided first has been undone."""
-    forks = (it for it in summary.checks if it.name == "agreement" and not it.ok)
-    return any(it.reverted or not it.repair for it in forks)
+    forks = (check for check in summary.checks if check.name == "agreement" and not check.ok)
+    return any(check.reverted or not check.repair for check in forks)
 
 
-def _is_users(check: CheckLine) -> bool:
+def _is_user_written(check: CheckLine) -> bool:
     return ":" in check.name  # as in module:Class
 
 
 def has_only_false_receipts(summary: RunSummary) -> bool:
-    """Whether lies to users explain all broken safety rules, so that the ledger is intact."""
+    """Whether forged replies to clients explain all safety failures, so the ledger is intact."""
     checks = [check for check in summary.checks if check.kind in ("safety", "money")]
     failed = {check.name for check in checks if not check.ok}
     # With any other hostile fault, such as a lost disk, a true receipt may have been undone.
@@ -137,22 +147,26 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
 
 
 def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
+    """Returns the phrase for the most severe liveness failure among the ``failed`` checks."""
     categories = {category for check in failed for category in check.categories}
     if "livelock" in categories and not (summary.view_changes or summary.view_changes_attempted):
         # Rounds have passed, but nothing shows that the protocol has leaders.
         categories = categories - {"livelock"} | {"deadlock"}
-    is_kept_out = any(it.unexecuted for fault in summary.faults for it in fault.censored or ())
+    censored = (entry for fault in summary.faults for entry in fault.censored or ())
+    is_kept_out = any(entry.unexecuted for entry in censored)
     is_serving = all(outage.is_over for outage in summary.service.of_network.outages())
     if is_kept_out and is_serving and categories & {"lost-state", "starvation"}:
         return "dishonest validators kept some business out of the ledger"
-    grave = [words for category, words in STALLS.items() if category in categories]
-    if grave[:1] == [STALLS["laggard"]] and (voters := summary.service.voters):
-        out = voters.out_at(summary.virtual_time_us)
-        behind = {it.node for check in failed for it in check.findings if it.category == "laggard"}
-        if behind and all(out.get(node) is Inability.HALTED for node in behind):
+    phrases = [words for category, words in STALLS.items() if category in categories]
+    # A validator that has halted will never catch up, so "fell behind" would understate it.
+    if phrases[:1] == [STALLS["laggard"]] and (voters := summary.service.voters):
+        inabilities = voters.out_at(summary.virtual_time_us)
+        findings = (finding for check in failed for finding in check.findings)
+        behind = {finding.node for finding in findings if finding.category == "laggard"}
+        if behind and all(inabilities.get(node) is Inability.HALTED for node in behind):
             why = "a contradiction between the branches" if summary.fork else "a failure"
             return f"{why} made {listed(sorted(behind))} halt for good"
-    return grave[0] if grave else "the network did not serve all users in time"
+    return phrases[0] if phrases else "the network did not serve all users in time"
 
 
 def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
@@ -168,7 +182,8 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
 
 def holdings(summary: RunSummary) -> str:
     """Says in one clause whether the holdings of money and securities are correct."""
-    money = {it.name: it.ok for it in summary.checks if it.kind == "money" and it.judged}
+    judged = (check for check in summary.checks if check.kind == "money" and check.judged)
+    money = {check.name: check.ok for check in judged}
     wrong = {name for name, ok in money.items() if not ok}
     if wrong - FORMAL and not _has_forked(summary):
         return "some holdings of money or securities were wrong"

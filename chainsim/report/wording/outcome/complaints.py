@@ -1,4 +1,4 @@
-"""The reasons why a run fails, as lines of text."""
+"""Lists the ways in which a run differs from what its scenario's ``[expect]`` table requires."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from scenarios.tables.expect_spec import Expect
 
 
 def complaints(result: RunResult | RunSummary, expect: Expect) -> list[str]:
-    """One line for each check that fails unexpectedly, and for each unmet expectation."""
+    """Returns a line for each check that fails unexpectedly, and for each unmet expectation."""
     checks: Sequence[CheckResult | CheckLine] = result.checks
     lines = [f"{c.name}: {c.detail}" for c in checks if not c.ok and not tolerated(c, expect)]
+    # Expectations about checks are skipped here: the lines above and below report them.
     lines += [
         f"expected {row.title}: wanted {row.shown.wanted}, got {row.shown.got}"
         for row in result.expectations

@@ -1,4 +1,9 @@
-"""Words each concern of a run's outcome, other than money."""
+"""Turns a run's concerns into phrases for its summary, except those about money.
+
+A *concern* is a reason to warn about a run even if no check failed, such as a long outage or a
+fault that did nothing. ``outcome_of`` lists them by name, the most serious first. ``harms.py`` has
+the phrases on money.
+"""
 
 from __future__ import annotations
 
@@ -36,30 +41,30 @@ UNTESTED_LIMIT: Final = "no fault put it to the test"
 """The reason why a limit on outages is untested."""
 
 MAX_REASONS: Final = 2
-"""The closing line gives at most this many reasons why faults did nothing."""
+"""The summary's last line gives at most this many reasons why faults did nothing."""
 
 
 class Phrase(NamedTuple):
-    """A concern in words. Its ``topic`` tells an output which concern it has shown already."""
+    """The text on one concern. Callers use its ``topic`` to avoid reporting a concern twice."""
 
     topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
     text: str
     setbacks: Sequence[Setback] = ()
-    """The setbacks whose cause the phrase gives."""
+    """The groups of failed or late settlements whose cause the text already gives."""
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
-    """A phrase for each concern of a run's outcome other than money, the most serious first."""
+    """Yields a phrase for each concern other than money, the most serious first."""
     service, work = run.service, run.transactions
     for concern in outcome_of(run).concerns:
         if concern == "diverged":
             yield from coming_stop(run)
-            if not run.fork:  # or else the result says it
+            if not run.fork:  # after a fork, the verdict already says this
                 who = listed(first_few(line.node for line in run.divergences))
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
                 yield Phrase(concern, f"{who} miscalculated a balance{ending}")
-        elif concern == "shortfall":  # The summary has a row for each of the others.
+        elif concern == "shortfall":  # Only the first; the summary has a row for each other one.
             yield Phrase(concern, shortfall_clause(run.shortfalls[0], run.clock))
         elif concern == "censored":
             yield _censorship(run.faults)
@@ -129,7 +134,7 @@ def _censorship(faults: Sequence[FaultLine]) -> Phrase:
 
 
 def business_wait(parties: Sequence[Unserved]) -> str:
-    """A clause on the longest wait of some parties that have just been named."""
+    """Returns a clause on the longest wait of these parties, to follow their names."""
     business = "their business" if parties[1:] else "its business"
     length = long_duration(max(party.longest_wait_us for party in parties))
     if all(party.still_waits for party in parties):
@@ -138,9 +143,10 @@ def business_wait(parties: Sequence[Unserved]) -> str:
 
 
 def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
-    """Warns if a run ended in service only because its window of blocks was not full yet."""
+    """Warns if the chain still runs, but must stop: too few validators can sign a correct
+    checkpoint, and PBFT orders only a limited window of blocks beyond the last stable one."""
     signers = run.fork and run.fork.too_few_signers
-    if signers and not any(it.state in HALTED_STATES for it in run.service.periods[-1:]):
+    if signers and not any(period.state in HALTED_STATES for period in run.service.periods[-1:]):
         why = (
             f" once its window of blocks is full: {plural(signers.able, 'validator')} can sign a "
             f"correct checkpoint, but a stable one needs {signers.needed}"
@@ -155,8 +161,8 @@ def while_closed(service: Service, outage: Outage) -> str:
 
 
 def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
-    """A phrase for each kind and reason of faults without effect, up to ``max_reasons``. The
-    remaining faults are only counted."""
+    """Yields a phrase for each of the ``max_reasons`` commonest pairs of a fault's kind and the
+    reason why it did nothing. A last phrase counts the remaining faults without effect."""
     idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:

@@ -1,4 +1,8 @@
-"""Words the harm to a run's money for its closing line, the most serious first."""
+"""Chooses and orders the phrases on money for a run's verdict, the most serious first.
+
+They cover settlements that failed, were late or are still open, an issuer's default, and final
+balances that differ from the run without faults. The package ``settlements`` writes each phrase.
+"""
 
 from __future__ import annotations
 
@@ -18,46 +22,49 @@ from chainsim.support.exit_codes import ExitCode
 
 
 def default(summary: RunSummary) -> Iterator[str]:
-    """The phrase on an issuer's default, if there is one."""
+    """Yields the phrase on an issuer's default, if there is one."""
     return (phrase.text for phrase in money_phrases(summary) if phrase.topic == "default")
 
 
 def money(run: RunResult | RunSummary) -> Iterator[str]:
-    """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
+    """Yields the texts of ``money_phrases``."""
     return (phrase.text for phrase in money_phrases(run))
 
 
 def on_branch(run: RunResult | RunSummary, words: str) -> str:
-    """After a fork, a statement on money is true only of the blocks that were measured."""
+    """After a fork, prefixes a statement on money with the branch on which it was measured."""
     return f"{fork_wording.scope(run.fork)}, {words}" if run.fork and words else words
 
 
 def money_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
-    """The phrases of ``money``, each with its topic."""
+    """Yields phrases on the money that failed, was late or went elsewhere, and on the cause."""
     for phrase in _harms(run):
         yield phrase._replace(text=on_branch(run, phrase.text))
 
 
 def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
-    found, totals = outcome_of(run).concerns, run.money
+    concerns, totals = outcome_of(run).concerns, run.money
     is_cut_short = run.ended in ("interrupted", "failed")
     failed = wording.failed(totals, is_cut_short=is_cut_short)
-    late = wording.late(totals) if "late" in found else ""
-    waiting = wording.still_open(totals) if "open" in found else ""
-    harms_lead = bool(failed or late) and totals.has_harm_by_faults
-    changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
+    late = wording.late(totals) if "late" in concerns else ""
+    waiting = wording.still_open(totals) if "open" in concerns else ""
+    is_harm_first = bool(failed or late) and totals.has_harm_by_faults
+    changed = wording.changed(run.changes, with_party=not is_harm_first) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
     if escaped := wording.escaped(totals):
         yield Phrase("money", escaped)
-    # A default or an order may explain the other failures, and so stands before them.
+    # A default, or an authority's order such as a freeze, may explain the other failures, and so
+    # comes before them.
     if not is_cut_short and (default := wording.defaulted(totals)):
         yield Phrase("default", default)
         if wording.is_only_default(totals):
             failed = ""
     if totals.blocked and (run.exit_code == ExitCode.EXPECTATION or totals.extension):
         yield Phrase("blocked", wording.blocked(totals))
+    # The cause is named right after what it explains: the failed and late settlements if the faults
+    # caused some, and otherwise the changed balances.
     harms = [failed, late, waiting]
-    if harms_lead:
+    if is_harm_first:
         before, causes, after = harms, totals.causes, [changed, *others]
     else:
         balances = run.changes.balances if run.changes else ()

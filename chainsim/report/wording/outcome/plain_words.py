@@ -16,7 +16,7 @@ SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.S
 """Phrases for the fault kinds whose duration is irrelevant."""
 
 STALLS: Final = alarms.STALLS
-"""Phrases for the causes of a stall, at their released import path."""
+"""Phrases for the causes of a stall. The alias keeps a released import path working."""
 
 ASSUMED: Final = {
     "simulated": "The speeds of machines and connections are assumptions, and other random delays "
@@ -31,12 +31,13 @@ IN_HOURS: Final = {
     "time_down": "of the opening hours were without service",
     "time_slow": "of the opening hours had slow service",
 }
-"""The words after a figure that counts only opening hours."""
+"""Descriptions that replace a figure's usual one if it counts only a market's opening hours."""
 
 
 def plain(summary: RunSummary, name: str) -> str:
-    """The plain-language description of the figure ``name``, shown after its value."""
+    """Returns the plain description of the figure ``name``, to be shown after its value."""
     note = bound_note(name, summary.faults)
+    # A run that was made longer than its scenario says must name the period of its uptime.
     if name == "uptime_ppm" and summary.service.lengthened_from_us:
         return f"was the uptime in {stated_window(summary.service)}{note}"
     in_hours = IN_HOURS.get(name) if summary.service.hours else None

@@ -1,8 +1,11 @@
-"""Judges a run by the two recovery objectives of Principle 17 of the PFMI (CPSS-IOSCO, 2012).
+"""Judges a run by the two recovery objectives of Principle 17 of the Principles for Financial
+Market Infrastructures (PFMI; CPSS-IOSCO, 2012), for the run's summary.
 
 Key consideration 6 asks that operations can resume within two hours of a disruption, and that
 settlement can be completed by the end of its day. One run can miss them, but can't show compliance.
 Both objectives are about the network, so they apply only if its service stopped.
+
+A run has *real days* if a business day takes 24 hours of virtual time, and is not compressed.
 """
 
 from __future__ import annotations
@@ -21,11 +24,13 @@ from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 
 RESUMPTION_US: Final = 2 * HOUR_US
 _HALF_MINUTE_US: Final = 30 * SECOND_US
+"""The margin with which an outage is compared with the limit to the nearest minute."""
 _RESTORED: Final = {
     "repair": "once the fault had ended",
     "restart": "after the restart",
     "move": "after the switch to the standby site",
 }
+"""The phrase for each kind of event that can make service possible again."""
 
 
 class Objective(NamedTuple):
@@ -51,7 +56,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     doubled: Period | None = None
     """The part of the longest outage in which validators only waited for a doubled time-out."""
     doubled_elsewhere: Period | None = None
-    """The longest such part of any other outage."""
+    """The longest wait for a doubled time-out in any other outage."""
     leader_changes: int = 0
     leader_calls: int = 0
     """The changes of the leader that were called for, including those that never completed."""
@@ -69,7 +74,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     is_observed: bool = True
     """False if the state of the service is unknown for a part of the run."""
     is_presumed: bool = False
-    """Whether a user's attack may have stopped the service while no request waited."""
+    """Whether an attack that the user wrote may have stopped the service unnoticed, while no
+    request waited. The measured outages are then lower bounds."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
     """Whether every outage ended within two hours, to the nearest minute. None if that is unknown:
@@ -87,17 +93,19 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     is_only_late: bool = False
     """Whether all that was due has settled, though perhaps late."""
     is_extended: bool = False
+    """Whether a business day was kept open after its regular close."""
 
     @property
     def is_routine(self) -> bool:
         """Whether both objectives are known to be met without an extension, and every outage is
-        known to be under a minute. A story then omits the objectives."""
+        known to be under a minute. The summary then omits the objectives."""
         is_brief = self.longest_us < MINUTE_US and not self.is_presumed
         return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
 
     @property
     def after_fault(self) -> str:
-        """A clause on ``after_fault_us``, the part of an outage that is no assumption."""
+        """A clause on ``after_fault_us``. That part of an outage is measured, whereas the fault's
+        own length is an assumption of the scenario."""
         if self.after_fault_us is None:
             return ""
         is_prompt = self.after_fault_us < SECOND_US
@@ -133,13 +141,15 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
-    """The recovery of a run. Only real days are judged, since compressed ones don't shorten the
-    network's time-outs. A run that is cut short or breaks a safety rule meets no objective."""
+    """Returns the outages of a run, judged by the two objectives. Only real days are judged, since
+    compressed ones don't shorten the network's time-outs. A run that is cut short or breaks a
+    safety rule can miss an objective, but not meet it."""
     service, money, outages = summary.service, summary.money, interruptions(summary)
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     restored = longest.restored_by if longest and longest.is_over else None
     other_waits = [outage.doubled for outage in outages if outage.doubled and outage is not longest]
+    # A day was never opened if an outage still waits for its opening when the opening hours end.
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
         period.reason.kind == "day-not-opened"
@@ -147,16 +157,19 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         for period in last_periods
     )
     is_over = all(outage.is_over for outage in outages) and not unopened_days
-    is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
+    states = {period.state for period in service.periods}
+    is_observed = bool(states) and "unknown" not in states
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
     completion = (
         summary.highlights.completion if summary.highlights else recorded_completion(summary)
     )
+    # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     is_counted = bool(money.totals) and money.source == "plan"
     may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
     def judged(*, is_missed: bool, is_known: bool) -> bool | None:
+        """Returns whether an objective is met; None if the run doesn't show that."""
         is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
         return not is_missed if is_decided else None
 
@@ -199,4 +212,5 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
 def interruptions(summary: RunSummary) -> list[Outage]:
     """The run's outages, except the ordinary election of its first leader, which releases up to
     0.14.0 recorded as one."""
-    return [it for it in summary.service.outages() if not it.is_start_up(summary.faults)]
+    outages = summary.service.outages()
+    return [outage for outage in outages if not outage.is_start_up(summary.faults)]

@@ -1,4 +1,8 @@
-"""Words the notes on a run that decide nothing: losses, waits, saturation and lag."""
+"""Writes the notes that follow a run's verdict, but don't affect it.
+
+They report things such as unsent transactions, long waits, a saturated CPU or a lagging validator.
+Most functions yield one phrase, or nothing if the run gives no reason for it.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +21,19 @@ from nodes.ledger import transactions as tx
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
 MIN_LAG: Final = 3
-"""The lag, in blocks, from which the closing line names a validator as behind."""
+"""The lag, in blocks, from which a note names a validator as behind."""
 
 
 def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
-    """Name the missed expectations about the network that a change by hand has set aside."""
+    """Names the expectations that the run missed, but that don't count because the user has changed
+    the scenario for this run."""
     for line in run.expectations:
         if line.missed_keys:
             yield f"missed, but not required after your changes: {listed(list(line.missed_keys))}"
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:
-    """The notes that are neither about losses, refusals or settlements, nor a concern."""
+    """Yields the general notes: those of checks and faults, and those on waits, load and lag."""
     yield from (note for note in summary.notes if not _is_concern(note))
     yield from expected_wait(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
@@ -38,12 +43,13 @@ def remarks(summary: RunSummary) -> Iterator[str]:
 
 
 def _is_concern(note: str) -> bool:
-    """Whether a stored note repeats the concern ``liveness-not-judged``. Notes have no topics."""
+    """Whether a stored note repeats the verdict's warning that liveness is not judged. Notes are
+    plain strings, so only the text shows that."""
     return note.startswith("liveness is not judged: ")
 
 
 def uncounted_wait(summary: RunSummary) -> Iterator[str]:
-    """Explain why the longest wait exceeds the slowest finality, if it does by much."""
+    """Explains why users' longest wait exceeds the longest time to finality, if it does by much."""
     waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
@@ -53,7 +59,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
     """Notes on harm to users that no check, obligation or figure of finality shows."""
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
-    if summary.settlements is None:
+    if summary.settlements is None:  # a summary that an old release stored
         yield from recorded_losses(summary)
     yield from map(str, summary.settlement.extended_offers or ())
     for auction in summary.settlement.auctions:
@@ -67,7 +73,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
 
 
 def ignored_refusals(summary: RunSummary) -> Iterator[str]:
-    """A note on refusals that the scenario permits, for outputs without the row ``refused``."""
+    """Counts the refusals that the scenario permits, for outputs that show them nowhere else."""
     if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 
@@ -84,7 +90,8 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
 
 
 def expected_wait(summary: RunSummary) -> Iterator[str]:
-    """Say that a step had no chance to overtake the order that was expected to block it."""
+    """Says that a scenario's step was made to wait for the authority's order, such as a freeze,
+    that was expected to block it. The step thus had no chance to get in first."""
     step = summary.held_back
     if step and step.is_expected:
         order = tx.NOUNS[step.censored_type]
@@ -100,8 +107,8 @@ def full_windows(service: Service) -> Iterator[str]:
 
 
 def laggards(summary: RunSummary) -> Iterator[str]:
-    """The run's ``lag``. It has none after a fork: a shorter branch is not behind a longer one.
-    Nor has a run of the protocol alone, which ends without waiting for anyone to catch up."""
+    """Yields the notes of ``lag`` where they make sense. After a fork, a shorter branch is not
+    behind a longer one. A run of a ``schedule`` ends without waiting for anyone to catch up."""
     if not (summary.fork or summary.has_unrecorded_fork or summary.schedule):
         yield from lag(summary.nodes, summary.faults, summary.observers)
 
@@ -115,8 +122,11 @@ def lag(
     """
     byzantine = {id_ for fault in faults if fault.behaviour and fault.began for id_ in fault.nodes}
     for kind, group in (("", nodes), ("observer ", observers)):
-        following = (it for it in group if it.up and not it.removed and it.id not in byzantine)
-        if behind := [it for it in following if it.lag(nodes) >= MIN_LAG and not it.standing]:
+        running = (node for node in group if node.up and not node.removed)
+        following = (node for node in running if node.id not in byzantine)
+        if behind := [
+            node for node in following if node.lag(nodes) >= MIN_LAG and not node.standing
+        ]:
             last = min(behind, key=lambda node: node.height)
             others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
             yield f"{kind}{last.id} ends {last.lag(nodes):,} blocks behind{others}"

@@ -1,4 +1,5 @@
-"""Words the periods in which a vault's stock didn't cover a commodity's tokens."""
+"""Describes a *shortfall* for a run's summary: a period in which a vault held less of a commodity,
+such as gold, than the ledger had tokens for it."""
 
 from __future__ import annotations
 
@@ -15,11 +16,11 @@ def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:
     def when(at_us: int | None) -> str:
         return "an unknown time" if at_us is None else clock.at(at_us)
 
-    def were(minor: int) -> str:
-        return f"{spoken(minor, '', unit)} were" if minor else "none was"
+    def were(minor_units: int) -> str:
+        return f"{spoken(minor_units, '', unit)} were" if minor_units else "none was"
 
     until = when(shortfall.until_us) if shortfall.is_over else "the end"
-    # The stock may have been missing long before the vault counted.
+    # The clause names its source, since the stock may have been missing before the vault counted.
     source = "the vault's reports" if shortfall.is_recorded else "a refused attestation"
     if shortfall.is_undelivered:
         source = "the vault's counts, of which the ledger never got the last"

@@ -1,4 +1,8 @@
-"""Says which steps of a scenario ended unexpectedly: in one clause, and as the rows of a table."""
+"""Reports the steps of a scenario that ended unexpectedly, in one clause and as rows of a table.
+
+The steps meant here are *verbs*: planned actions such as ``pay``. A party is *absent* if a fault
+kept it from sending its part of a step.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +20,14 @@ class FailedStep(NamedTuple):
     """A row of the table. A step that ``is_dependent`` failed because of a step above it."""
 
     place: str
+    """The step's place in the scenario file, such as ``line 17``."""
     text: str
     outcome: str
     is_dependent: bool
 
 
 def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
-    """The verbs with an unexpected outcome; those with the same root cause follow the first."""
+    """Returns a row for each step with an unexpected outcome, grouped by root cause."""
     by_root: dict[object, list[FailedStep]] = {}
     first_source: dict[object, str] = {}
     for line in _unexpected(summary):
@@ -31,6 +36,7 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
         root = line.root_cause
         rows = by_root.setdefault(root or line, [])
         first = first_source.setdefault(root or line, step.source)
+        # A later step depends on its group's first step only if that step is the root cause.
         is_dependent = bool(root and rows and first == root.source)
         absent = _absent_party(line, names)
         outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
@@ -41,8 +47,8 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
 
 
 def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield one clause on all verbs with an unexpected outcome. If a settlement failed, the story
-    tells that instead, and leaves the steps to their table."""
+    """Yields one clause on all steps with an unexpected outcome. It yields nothing if a settlement
+    failed: the summary then opens with that, and shows the steps only in their table."""
     lines = _unexpected(summary)
     if summary.money.count("failed") and not summary.fork and all(line.step for line in lines):
         return
@@ -58,7 +64,7 @@ def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
 
 
 def common_cause(summary: RunSummary, names: Names) -> str:
-    """The clause on the absence to which all unexpected outcomes go back; otherwise empty."""
+    """Returns a clause on the one absent party that caused all unexpected outcomes, or else ""."""
     parties = {_absent_party(line, names) for line in _unexpected(summary)}
     if len(parties) != 1 or not (party := parties.pop()):
         return ""

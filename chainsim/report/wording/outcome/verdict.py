@@ -1,4 +1,9 @@
-"""Puts the outcome of a run into a closing line, and lists the notes that follow that line."""
+"""Builds a run's *closing line*, the one-line verdict, and the notes that follow it.
+
+The line joins phrases with semicolons. One is the *result*, such as "everything holds", with the
+counts of checks and expectations. The others are the most serious *concerns*, which are reasons to
+warn, such as late settlements or an outage. Whatever doesn't fit into the line becomes a note.
+"""
 
 from __future__ import annotations
 
@@ -73,15 +78,15 @@ def failed_expectation(run: RunResult | RunSummary) -> str:
 
 
 def still_waiting(summary: RunSummary) -> Iterator[str]:
-    """Name a request that a user's attack kept waiting. No check need fail for it."""
+    """Names a request that a user-written attack kept waiting, even if no check failed for it."""
     oldest = summary.highlights and summary.highlights.oldest_open
     if oldest and oldest.wait_us >= LONG_OUTAGE_US:
         yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
 
 
 def proof(run: RunResult | RunSummary) -> Iterator[str]:
-    """Name the proven cheats, unless the account of a fork does. The checks judge only honest
-    validators, so their result says nothing of these."""
+    """Names the validators that are proven to have cheated, unless the text on a fork does. The
+    checks judge only honest validators, so their result says nothing of these."""
     if run.culprits and not run.fork:
         yield f"there is signed proof that {listed(first_few(run.culprits))} cheated"
 
@@ -93,10 +98,11 @@ def result_of(summary: RunSummary) -> str:
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
-    """The phrases that begin the closing line: the result with its counts, and the first concerns.
-    They precede the result, unless it is a violation or a fork, or outweighs them."""
+    """Returns the phrases that begin the closing line: the result, and the first concerns."""
+    # If the run passes, its concerns precede the result. If an expectation fails, only those about
+    # money do. After a violation or a fork, the result comes first.
     before, after = list[str](), list[str]()
-    for place, phrase in enumerate(_serious(summary)):
+    for place, phrase in enumerate(_all_concerns(summary)):
         if not _is_in_headline(place, phrase):
             continue
         leads = {
@@ -111,7 +117,8 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
 
 
 def _is_in_headline(place: int, phrase: Phrase) -> bool:
-    # Without these two, the line would read as if all had been paid and served.
+    # Defaults and censorship are always named, or the line would read as if all were paid and
+    # served.
     return place < MAX_PHRASES or phrase.topic in ("default", "censored")
 
 
@@ -123,23 +130,29 @@ def failures(run: RunResult | RunSummary) -> Iterator[str]:
         yield f"not met: {failed_expectation(run)}"
 
 
-def _serious(summary: RunSummary) -> Iterator[Phrase]:
+def _all_concerns(summary: RunSummary) -> Iterator[Phrase]:
+    """Yields the phrases on money, on other concerns, and on splits of the ledger that healed."""
     yield from money_phrases(summary)
     yield from concerns(summary)
-    yield from (Phrase("repair", it.repair) for it in counted(summary) if it.judged and it.repair)
+    repairs = (check.repair for check in counted(summary) if check.judged and check.repair)
+    yield from (Phrase("repair", repair) for repair in repairs)
 
 
 def notes(summary: RunSummary) -> list[str]:
-    """All that a reader should know beyond the closing line, the most serious first."""
+    """Returns the concerns and notes that don't fit into the closing line, the worst first."""
     return _with_notes(summary)[1]
 
 
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that follow it."""
-    serious = list(_serious(summary))
+    serious = list(_all_concerns(summary))
     told = {*outcome_of(summary).concerns, *(phrase.topic for phrase in serious)}
-    found = (
-        *(it.text for place, it in enumerate(serious) if not _is_in_headline(place, it)),
+    candidates = (
+        *(
+            phrase.text
+            for place, phrase in enumerate(serious)
+            if not _is_in_headline(place, phrase)
+        ),
         "" if "blocked" in told else on_branch(summary, wording.blocked(summary.money)),
         "" if "late" in told else on_branch(summary, wording.late(summary.money)),
         on_branch(summary, still_due(summary.obligations)),
@@ -150,10 +163,10 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         *losses(summary),
         *ignored_refusals(summary),
         *remarks(summary),
-        *(f"warning: {it}" for it in summary.warnings),
+        *(f"warning: {warning}" for warning in summary.warnings),
     )
     line = list(headline(summary))
-    rest = list(dict.fromkeys(filter(None, found)))
+    rest = list(dict.fromkeys(filter(None, candidates)))
     free = max(0, MAX_PHRASES + 1 - len(line))  # one phrase is the result
     return line + rest[:free], rest[free:]
 
@@ -168,6 +181,7 @@ def _counts(summary: RunSummary) -> str:
     checks = [check for check in counted(summary) if check.judged]
     asked = [line for line in summary.expectations if line.asked]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
+    # An abstention is the label of a check that reached no verdict.
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
     if abstentions:
         labels = sorted(abstentions, reverse=True)
@@ -180,7 +194,8 @@ def _counts(summary: RunSummary) -> str:
     skipped = [line.subject for line in lines if not line.applicable]
     reasons = []
     if "set_aside" in skipped:
-        # Up to release 0.14.0, they were not judged, and even their number is unknown.
+        # Releases up to 0.14.0 stored one such line for all the expectations that a user's changes
+        # had set aside, so their number is unknown.
         skipped.remove("set_aside")
         reasons.append("your changes set some aside")
     if untested := sum(bool(line.untested) for line in asked):
@@ -190,22 +205,22 @@ def _counts(summary: RunSummary) -> str:
     return f"{counts} ({', '.join(reasons)})" if reasons else counts
 
 
-def conclusion(found: Outcome, exit_code: int) -> str:
+def conclusion(outcome: Outcome, exit_code: int) -> str:
     """The result of the checks and expectations, in a few words."""
-    if exit_code or found.tone == "good":
+    if exit_code or outcome.tone == "good":
         return VERDICTS.get(exit_code, f"exit code {exit_code}")
-    if not found.violated:
-        return "no violation found" if found.judged else "nothing could be judged"
-    words = ["it fails as the scenario expects"] * (found.violated != found.ignored)
+    if not outcome.violated:
+        return "no violation found" if outcome.judged else "nothing could be judged"
+    words = ["it fails as the scenario expects"] if outcome.violated != outcome.ignored else []
     failures = dict(FAILURES)
-    if "censored" in found.concerns:  # the network may well serve all other requests
+    if "censored" in outcome.concerns:  # the network may well serve all other requests
         failures["liveness"] = "liveness is violated"
-    if ignored := " and ".join(failures[kind] for kind in found.ignored):
+    if ignored := " and ".join(failures[kind] for kind in outcome.ignored):
         words.append(f"{ignored}, which the scenario ignores")
     return "; ".join(words)
 
 
 def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
     """The checks that decide the verdict; an interrupted run ignores coverage checks."""
-    whole = summary.ended != "interrupted"
-    return tuple(check for check in summary.checks if whole or check.kind != "coverage")
+    is_complete = summary.ended != "interrupted"
+    return tuple(check for check in summary.checks if is_complete or check.kind != "coverage")

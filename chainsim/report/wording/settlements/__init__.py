@@ -1,1 +1,1 @@
-"""Words what happened to the money: totals, obligations, credit and setbacks."""
+"""Describes what happened to a run's money: totals, obligations, credit, failures and delays."""

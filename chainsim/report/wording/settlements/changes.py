@@ -1,4 +1,8 @@
-"""Formats the differences from the run without faults, for the terminal and the report."""
+"""Formats the differences between a run and the same run without faults, for terminal and report.
+
+``Changes`` lists the final balances and the *receipts* (the ledger's results of transactions) that
+differ, each with its cause. A ``Cost`` is the effect on one party in one asset.
+"""
 
 from __future__ import annotations
 
@@ -22,10 +26,11 @@ KINDS: Final[dict[Kind, str]] = {
     "reordered": "a leader's reordering",
     "move": "a move",
 }
+"""The phrase for each kind of cause. A *move* is an investor's change of custodian."""
 
 
 def money(changes: Changes, minor: int, asset: str) -> str:
-    """Formats an amount of cash or of a series that occurs in ``changes``."""
+    """Formats an amount, in minor units, of a currency or security that occurs in ``changes``."""
     return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 
@@ -35,8 +40,9 @@ def headline(changes: Changes) -> str:
         return "no balance and no receipt differs from the run without faults"
     balances, receipts = plural(changes.balance_count, "balance"), changes.receipt_count
     labels = dict(KINDS)
-    absences = [it.cause for it in changes.receipts if it.cause.kind == "absent"]
-    if censored := sum(bool(it.censor) for it in absences):
+    absences = [receipt.cause for receipt in changes.receipts if receipt.cause.kind == "absent"]
+    # A party also counts as absent if a leader censored it.
+    if censored := sum(bool(cause.censor) for cause in absences):
         is_all = censored == changes.by_cause["absent"]
         labels["absent"] = "censorship" if is_all else "a censored or absent party"
     kinds = ", ".join(f"{count:,} from {labels[kind]}" for kind, count in changes.by_cause.items())
@@ -45,7 +51,7 @@ def headline(changes: Changes) -> str:
 
 
 def results(receipt: ChangedReceipt) -> tuple[str, str]:
-    """The results of a step with and without faults."""
+    """Returns a step's result with the faults, and its result without them."""
     if receipt.disturbed == receipt.undisturbed:
         return f"{receipt.disturbed}, other amounts", receipt.undisturbed
     return receipt.disturbed or "not executed", receipt.undisturbed or "not executed"
@@ -58,14 +64,14 @@ def difference(changes: Changes, effect: Cost) -> str:
     return f"{size} {direction} of {effect.asset}" if unit else f"{size} {direction}"
 
 
-def cost(changes: Changes, found: Cost) -> str:
+def cost(changes: Changes, effect: Cost) -> str:
     """Describe the faults' effect on a party, without its name: ``ends with 5.00 EUR less``."""
     parts = []
-    if found.difference:
-        parts.append(f"ends with {difference(changes, found)}")
-    if found.delayed:
-        unit = changes.units.get(found.asset, "")
-        received = spoken(found.delayed, found.asset, unit, changes.decimals)
-        delay = long_duration(found.longest_delay_us)
+    if effect.difference:
+        parts.append(f"ends with {difference(changes, effect)}")
+    if effect.delayed:
+        unit = changes.units.get(effect.asset, "")
+        received = spoken(effect.delayed, effect.asset, unit, changes.decimals)
+        delay = long_duration(effect.longest_delay_us)
         parts.append(f"received {received} up to {delay} later")
     return ", and ".join(parts)

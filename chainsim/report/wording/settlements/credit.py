@@ -1,4 +1,7 @@
-"""Describes intraday credit, in the words that all outputs share."""
+"""Describes the banks' use of intraday credit, for the terminal and the HTML report.
+
+Each bank draws on its own credit *line*. Credit that is not repaid on its day stays *overnight*.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,12 @@ def overnight(money: Settlements) -> str:
     if not owed:
         return ""
     amounts = listed([rounded(money, credit.overnight, credit.currency) for credit in owed])
-    most = "up to " if any(credit.nights > 1 for credit in owed) else ""
-    return f"{most}{amounts} of credit stayed overnight"
+    bound = "up to " if any(credit.nights > 1 for credit in owed) else ""
+    return f"{bound}{amounts} of credit stayed overnight"
 
 
 def overnight_explained(money: Settlements) -> str:
-    """The phrase on overnight credit with its own reason, which need not be a fault."""
+    """Returns the phrase of ``overnight`` with the reason, which need not be a fault."""
     text = overnight(money)
     if not text:
         return ""
@@ -45,7 +48,7 @@ def _without_faults(money: Settlements) -> str:
 
 
 def totals(money: Settlements) -> Iterator[str]:
-    """Yield a line of figures for each currency."""
+    """Yields the peak use, the credit line and the overnight credit of each currency as text."""
     for credit in money.credit or ():
         line, use, owed = (
             rounded(money, minor, credit.currency)
@@ -75,5 +78,5 @@ def caveats(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
     if any(credit.is_open for credit in lent):
         yield "the last day has not ended, so its overnight credit is unknown"
     elif not overnight(money) and (anyway := _without_faults(money)):
-        # The faults can spare a bank its debt by costing it the purchase.
+        # A fault can make a bank miss a purchase, and so spare it the debt for that purchase.
         yield f"without the faults, {anyway} would have stayed overnight"

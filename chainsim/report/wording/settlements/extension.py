@@ -1,4 +1,8 @@
-"""Words the extension of the business day that a run used or would have needed."""
+"""Describes the extension of the business day that a run used or would have needed.
+
+An extension keeps the ledger open after its regular close. It *saves* the settlements that were
+outstanding at the close and settle in the added time.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ def _needed(extension: Extension, failed: int) -> str:
 
 
 def _rounded_up(us: int) -> int:
-    """A length in whole minutes, so that a scenario which states it has enough."""
+    """Rounds up to whole minutes, so that a scenario that allows the reported time has enough."""
     return -(-us // MINUTE_US) * MINUTE_US
 
 

@@ -1,4 +1,9 @@
-"""Words the reason that a run has on record for a setback."""
+"""Gives the reason that a run recorded for failed or late settlements, for its summary.
+
+A ``Setback`` is a group of such settlements with the same result and reason. The reason is an
+authority's order (such as a freeze), a refusal by the ledger (a code that begins with ``E_``), or
+another *ground* from the table below.
+"""
 
 from __future__ import annotations
 
@@ -27,15 +32,15 @@ GROUNDS: Final[dict[Ground, str]] = {
 
 
 def ledger_reason(money: Settlements, *group: Setback) -> str:
-    """A clause with the recorded reason that some setbacks share; empty if there is none."""
+    """Returns a clause on the reason that the setbacks share; empty if none is recorded."""
     setback = group[0]
     if setback.order:
         return f"the ledger enforced {setback.order}"
-    payers = _parties([each.payers for each in group])
+    payers = _parties([member.payers for member in group])
     if setback.ground == "queued":
         end = ", until it expired" if setback.result == "failed" else ""
         return f"it waited in the ledger's queue for {payers} to have the cash{end}"
-    kinds = {business.kind for each in group for business in each.business}
+    kinds = {business.kind for member in group for business in member.business}
     if setback.ground == "no-step" and kinds & {"coupon", "redemption"}:
         return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
     if (setback.ground, setback.code) == ("overruled", "REDEEM"):
@@ -46,7 +51,9 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     if setback.limit:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
     elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
-        why = f"the issuer, {payers}, was frozen"  # A frozen holder is paid in frozen cash.
+        # The payer must be the frozen party, because a frozen holder is still paid (in frozen
+        # cash).
+        why = f"the issuer, {payers}, was frozen"
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
     elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
@@ -58,9 +65,10 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
 
 
 def _parties(groups: list[Parties]) -> str:
+    """Lists the largest parties of the groups by name, and counts the rest."""
     words = list(dict.fromkeys(party for parties in groups for party in parties.largest))
     if rest := sum(parties.count - len(parties.largest) for parties in groups):
-        if len(groups) > 1:  # those without a name may be in several groups
+        if len(groups) > 1:  # an unnamed party may be in several groups, so a sum could be wrong
             return "several payers"
         words.append(plural(rest, "other"))
     return listed(words)

@@ -1,9 +1,18 @@
-"""Describes the totals of the table of settlements, in the words that all outputs share."""
+"""Formats a run's settlement totals as amounts and phrases, for every kind of output.
+
+A *row* is one settlement. The table of settlements has a ``Line`` for each asset, whose columns, or
+*parts*, total the rows that were on time, late, failed or open. A ``Sum`` has the count and value
+of some rows, and a ``Setback`` groups the failed, late or delayed rows that share a reason.
+
+An *order* of an authority, such as a freeze, *blocks* settlements. Value *escapes* if a fault lets
+it settle despite the order. Harm happens *anyway* if the same run without faults has it too.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
+from functools import partial
 from typing import Final, get_args
 
 from msgspec import UNSET
@@ -42,19 +51,19 @@ SOURCES: Final = {
     "chain": "a deployment has no plan, so only requests that reached the chain are counted",
     "obligations": "the version that recorded this run counted only obligations on the ledger",
 }
-"""What the totals of each source leave out."""
+"""The caveat for each source from which the totals can be counted."""
 
 MAX_ASSETS: Final = 2
-"""The number of assets whose amounts a phrase gives."""
+"""The maximum number of assets whose amounts a phrase gives."""
 
 
 def money(summary: Settlements, minor: int, asset: str) -> str:
-    """Format an amount of a currency, or of a series that occurs in ``summary``."""
+    """Formats an amount, in minor units, of a currency or security that occurs in ``summary``."""
     return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
-    """The scale for a table of these amounts."""
+    """Returns the scale, such as millions, in which a table shows these amounts."""
     return scale_of(amounts, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
@@ -75,7 +84,7 @@ def value(summary: Settlements, part: Sum, asset: str, *, is_exact: bool = True)
 
 def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
     """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
-    return in_assets(summary, {it.asset: it.part(part) for it in summary.totals}, limit)
+    return in_assets(summary, {line.asset: line.part(part) for line in summary.totals}, limit)
 
 
 def is_commodity(summary: Settlements, asset: str) -> bool:
@@ -84,8 +93,8 @@ def is_commodity(summary: Settlements, asset: str) -> bool:
 
 
 def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None = MAX_ASSETS) -> str:
-    """List rounded values by asset, money first; those after ``limit`` have no amount."""
-    assets = sorted((it for it in sums if sums[it]), key=lambda it: is_commodity(summary, it))
+    """Lists rounded values by asset, money first. Assets beyond ``limit`` get no amount."""
+    assets = sorted(filter(sums.get, sums), key=lambda asset: is_commodity(summary, asset))
     words = [value(summary, sums[asset], asset, is_exact=False) for asset in assets]
     if limit is not None and words[limit:]:
         last, *others = assets[limit:]
@@ -120,14 +129,17 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         return _harm(summary, "failed", verb)
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
-        series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
+        totals = summary.details.totals
+        series = first_few(total.series for total in totals if total.outcome == "unsold")
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     if failures and all(setback.order for setback in failures):
         verb = "was blocked by an order only with the faults"
-    elif not_due := [each for each in failures if each.is_foreseen and not each.defaults]:
+    elif not_due := [
+        failure for failure in failures if failure.is_foreseen and not failure.defaults
+    ]:
         verb += " or was still unpaid"
         if not_due == failures:
             verb = "was still unpaid at the end, before its deadline"
@@ -135,7 +147,7 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
 
 
 def failed_or_blocked(summary: Settlements) -> str:
-    """A phrase on the whole column of failures, which includes what orders rightly blocked."""
+    """Returns a phrase on all failures, including those that an order blocked as intended."""
     if summary.blocked:
         return _harm(summary, "failed", "failed to settle or was blocked")
     return failed(summary)
@@ -151,14 +163,14 @@ def by_asset(setbacks: Iterable[Setback]) -> dict[str, Sum]:
 
 
 def _without_blocked(summary: Settlements) -> Settlements:
-    """The summary whose totals of failures leave out what orders rightly blocked."""
-    failures = [each for each in summary.setbacks or () if each.result in FAILURES]
-    failures = [each for each in failures if not each.is_rightly_blocked]
-    whole = by_asset(failures)
-    anyway = by_asset(each for each in failures if each.origin == "anyway")
+    """Returns a copy whose totals of failures leave out what orders blocked as intended."""
+    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
+    failures = [setback for setback in failures if not setback.is_rightly_blocked]
+    total = by_asset(failures)
+    anyway = by_asset(setback for setback in failures if setback.origin == "anyway")
     totals = (
         replace(
-            line, failed=whole.get(line.asset, Sum()), failed_anyway=anyway.get(line.asset, Sum())
+            line, failed=total.get(line.asset, Sum()), failed_anyway=anyway.get(line.asset, Sum())
         )
         for line in summary.totals
     )
@@ -166,9 +178,10 @@ def _without_blocked(summary: Settlements) -> Settlements:
 
 
 def blocked(summary: Settlements) -> str:
-    """A phrase on all that orders rightly blocked; empty if there is none."""
+    """Returns a phrase on all that orders blocked as intended; empty if there is none."""
     worth = in_assets(summary, by_asset(summary.blocked))
-    orders = first_few(f"a {tx.NOUNS[it.order.type]}" for it in summary.blocked if it.order)
+    types = (setback.order.type for setback in summary.blocked if setback.order)
+    orders = first_few(f"a {tx.NOUNS[type_]}" for type_ in types)
     return worth and f"{worth} was blocked by {' or '.join(orders)}"
 
 
@@ -192,8 +205,8 @@ def defaulted(summary: Settlements) -> str:
 
 def is_only_default(summary: Settlements) -> bool:
     """Whether every failure is an issuer's default."""
-    failures = (each for each in summary.setbacks or () if each.result in FAILURES)
-    return all(each.defaults == each.business for each in failures)
+    failures = (setback for setback in summary.setbacks or () if setback.result in FAILURES)
+    return all(setback.defaults == setback.business for setback in failures)
 
 
 def queue_overflow(summary: Settlements) -> str:
@@ -210,19 +223,21 @@ def late(summary: Settlements) -> str:
 
 
 def _subjects(summary: Settlements, part: Breach) -> list[Total]:
-    """The totals by subject that make up a part; none if the summary had no room for all."""
+    """Returns the totals by subject (such as one coupon) that make up a part; empty if the stored
+    summary had no room for all of them."""
     totals = [total for total in summary.details.totals if COLUMN_OF.get(total.outcome) == part]
     return totals if sum(total.count for total in totals) == summary.count(part) else []
 
 
 def _described(total: Total) -> str:
-    """A subject for a sentence, whose reader doesn't know the id of an auction or offer."""
+    """Names a total's subject for a reader who doesn't know the id of an auction or offer."""
     if total.kind == "allotment":
         return f"{plural(total.count, total.kind)} in the sale of {total.series}"
     return subject(total)
 
 
 def _harm(summary: Settlements, part: Breach, verb: str) -> str:
+    """Returns a phrase such as "5.00 EUR settled late (2 of 9 settlements)"; empty without rows."""
     if not (count := summary.count(part)):
         return ""
     totals = _subjects(summary, part)
@@ -233,8 +248,9 @@ def _harm(summary: Settlements, part: Breach, verb: str) -> str:
 
 
 def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "") -> str:
-    """Complete a phrase on ``part`` with the faults' share in it, or with ``if_all``."""
-    if summary.has_offsets(part):  # The share is a net amount, which describes no set of rows.
+    """Appends to ``words`` how much of ``part`` the faults caused, or ``if_all`` if all of it."""
+    # With offsets, the faults' share is a net amount, which describes no set of rows.
+    if summary.has_offsets(part):
         return words
     caused = {line.asset: line.caused(part) for line in summary.totals}
     if part == "late" and _is_later_still(summary):
@@ -252,8 +268,9 @@ def _is_later_still(summary: Settlements) -> bool:
     """Whether the faults further delayed a row that is late without them too."""
     if summary.setbacks is not UNSET:
         return any(setback.result == "later" for setback in summary.setbacks)
-    twins = (row.baseline for row in summary.details.worst)
-    return any(twin and (twin.outcome, twin.effect) == ("late", "delayed") for twin in twins)
+    # Older summaries have only the worst rows, each with its result in the run without faults.
+    baselines = (row.baseline for row in summary.details.worst if row.baseline)
+    return any((other.outcome, other.effect) == ("late", "delayed") for other in baselines)
 
 
 def extension(summary: Settlements) -> str:
@@ -277,7 +294,7 @@ def delayed(summary: Settlements) -> str:
         return _delayed_by_faults(summary)
     if not (count := summary.count("delayed")):
         return ""
-    longest = long_duration(max(it.longest_delay_us for it in summary.totals))
+    longest = long_duration(max(line.longest_delay_us for line in summary.totals))
     delay = f"up to {longest}" if count > 1 else longest
     sums = values(summary, "delayed", MAX_ASSETS)
     if summary.details.had_deadlines:
@@ -294,9 +311,14 @@ def _delayed_by_faults(summary: Settlements) -> str:
     if summary.setbacks is UNSET:  # older summaries don't have the length that the faults added
         sums = {line.asset: line.caused("delayed") for line in summary.totals}
     else:
-        caused = [it for it in summary.setbacks if (it.result, it.origin) == ("delayed", "faults")]
+        caused = [
+            setback
+            for setback in summary.setbacks
+            if (setback.result, setback.origin) == ("delayed", "faults")
+        ]
         sums = by_asset(caused)
-        delay = f"up to {long_duration(max((it.longest_us for it in caused), default=0))} "
+        longest_us = max((setback.longest_us for setback in caused), default=0)
+        delay = f"up to {long_duration(longest_us)} "
     worth = in_assets(summary, sums)
     return worth and f"{worth} {_settled_but(summary)} {delay}later than without the faults"
 
@@ -315,8 +337,8 @@ def escaped(summary: Settlements) -> str:
 
 
 def extra(summary: Settlements) -> str:
-    """A phrase on all that would not have settled without the faults; empty if ``escaped`` tells
-    all of it."""
+    """Returns a phrase on all that settled only because of the faults; empty if the phrase of
+    ``escaped`` already covers all of it."""
     if summary.count("extra") == sum(escape.count for escape in summary.escapes or ()):
         return ""
     sums = values(summary, "extra", MAX_ASSETS)
@@ -326,7 +348,7 @@ def extra(summary: Settlements) -> str:
 
 
 def missed_bids(summary: Settlements) -> str:
-    """A phrase on the bids and orders that their sales went ahead without; empty without any."""
+    """Returns a phrase on the bids and purchase orders that missed their sale, or else ""."""
     orders = summary.missed_orders or 0
     bids = summary.missed_bids - orders
     phrases = [f"{plural(bids, 'bid')} that would have won missed the auction"] * bool(bids)
@@ -335,17 +357,20 @@ def missed_bids(summary: Settlements) -> str:
 
 
 def changed(changes: Changes, *, with_party: bool = True) -> str:
-    """A phrase on the final balances that the faults changed, and on the party that has lost the
-    most cash; a party that holds something else in return comes second."""
+    """Returns a phrase on the final balances that the faults changed. ``with_party`` also names the
+    party that lost the most cash, preferring one that got nothing in return."""
     if not changes.balance_count:
         return ""
     count = f"the faults changed {plural(changes.balance_count, 'balance')}"
-    costs = [it for it in changes.costs if it.difference]
+    costs = [cost for cost in changes.costs if cost.difference]
     if not costs or not with_party:
         return count
-    gainers = {it.party for it in costs if it.difference > 0}
-    costs.sort(key=lambda it: (it.party in gainers, it.asset in changes.units, it.difference > 0))
-    words = [difference(changes, it) for it in costs if it.party == costs[0].party]
+    gainers = {cost.party for cost in costs if cost.difference > 0}
+    # False sorts first: parties without any gain, then cash before other assets, then losses.
+    costs.sort(
+        key=lambda cost: (cost.party in gainers, cost.asset in changes.units, cost.difference > 0)
+    )
+    words = [difference(changes, cost) for cost in costs if cost.party == costs[0].party]
     words[MAX_ASSETS:] = ["other differences"] * bool(words[MAX_ASSETS:])
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
@@ -356,29 +381,31 @@ def main_cause(causes: Sequence[Cause]) -> str:
     return f"{label}: {brief_cause(causes[0])}" if causes else ""
 
 
-def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
-    """Format one amount of an impact, marked if it is a lower bound."""
-    return "at least " * it.is_lower_bound(name) + money(summary, it.figure(name), it.asset)
+def impact_figure(summary: Settlements, effect: Impact, name: str) -> str:
+    """Formats one figure of the faults' impact, with "at least" if it is a lower bound."""
+    return "at least " * effect.is_lower_bound(name) + money(
+        summary, effect.figure(name), effect.asset
+    )
 
 
 def impact(summary: Settlements) -> Iterator[str]:
-    """A phrase for each asset in which the faults made settlements fail, be late or stay open,
-    after one on any value that escaped."""
+    """Yields a phrase on any value that escaped, and then one for each asset in which the faults
+    made settlements fail, be late or stay open."""
     if summary.escapes:
         yield escaped(summary)
-    for it in (it for it in summary.shown.impacts if it.count or it.at_least):
-        value = impact_figure(summary, it, "value_failed_or_late")
-        liquidity = impact_figure(summary, it, "extra_liquidity")
-        harm = f"{value} failed or late"
-        if it.value_failed is not UNSET:
-            parts = (
-                (impact_figure(summary, it, f"value_{part}"), part) for part in get_args(Breach)
-            )
-            harm = " and ".join(map(" ".join, parts))
+    for effect in summary.shown.impacts:
+        if not (effect.count or effect.at_least):
+            continue
+        figure = partial(impact_figure, summary, effect)
+        harm = f"{figure('value_failed_or_late')} failed or late"
+        if effect.value_failed is not UNSET:
+            harm = " and ".join(f"{figure(f'value_{part}')} {part}" for part in get_args(Breach))
         words = [harm]
-        words += [f"{money(summary, it.still_open, it.asset)} still open"] * bool(it.still_open)
-        words += [f"{liquidity} of extra liquidity"] * bool(it.extra_liquidity)
-        yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))
+        if effect.still_open:
+            words.append(f"{money(summary, effect.still_open, effect.asset)} still open")
+        if effect.extra_liquidity:
+            words.append(f"{figure('extra_liquidity')} of extra liquidity")
+        yield "; ".join(filter(None, (*words, conversion(effect.per_usd_e4))))
 
 
 def urgent(summary: Settlements) -> Iterator[str]:
@@ -399,13 +426,14 @@ def urgent(summary: Settlements) -> Iterator[str]:
 
 
 def conversion(per_usd_e4: Mapping[str, int]) -> str:
-    """A phrase on the rates at which currencies were added; empty if there are none."""
-    rates = (f"{Decimal(it).scaleb(-4).normalize():,f} {code}" for code, it in per_usd_e4.items())
+    """Returns a phrase on the exchange rates at which currencies were added, or else "".
+    ``per_usd_e4`` has each currency's units per US dollar, times 10,000."""
+    rates = (f"{Decimal(e4).scaleb(-4).normalize():,f} {code}" for code, e4 in per_usd_e4.items())
     return f"currencies are added at 1 USD = {' = '.join(rates)}" if per_usd_e4 else ""
 
 
 def waits(held: HoldUp) -> str:
-    """For how long value was held up before it settled; the average is weighted by value."""
+    """Says how long value was held up before it settled; the average is weighted by value."""
     longest, mean = map(long_duration, (held.duration_us, held.mean_wait_us))
     return (
         f"up to {longest}" if mean == longest else f"up to {longest} ({mean} on average, by value)"

@@ -1,4 +1,9 @@
-"""Describes obligations in the words that the summary, report and dashboard share."""
+"""Formats obligations for the summary, the HTML report and the dashboard.
+
+An ``Obligation`` is one payment or delivery that was due, such as a coupon to one holder, with its
+outcome. A ``Total`` adds up those with the same subject and outcome; most functions take either.
+The argument ``owed`` has all obligations of the run, and the decimals of their currencies.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +34,7 @@ MAX_NAMED: Final = 3
 _ISSUERS: Final = ("coupon", "redemption")
 """The kinds of obligation that an issuer owes; they are listed from their payment day on."""
 _REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
+"""The kinds of obligation that are named only by their kind and series."""
 
 LIMITS: Final[dict[Limit, str]] = {
     "programme": "the programme's cap",
@@ -36,6 +42,7 @@ LIMITS: Final[dict[Limit, str]] = {
     "minter": "the minter's limit",
     "queue": "the limit of the ledger's queue",
 }
+"""The phrase for each limit at which the ledger can refuse a settlement."""
 
 
 def money(
@@ -105,6 +112,7 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     delay = hours(item.late_minutes)
     if isinstance(item, Obligation) and day_us == CLOCK_DAY_US and item.late_minutes == 1:
         delay = seconds(item.late_us)
+    # An issuer's unpaid obligations in one total fell due together, so "up to" would be wrong.
     is_uniform = item.outcome == "unpaid" and item.kind in _ISSUERS
     if isinstance(item, Total) and item.count > 1 and not is_uniform:
         delay = f"up to {delay}"
@@ -124,11 +132,14 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
 
 
 def attribution(row: Obligation) -> str:
-    """The part of the faults in a row's outcome; empty unless the runs were compared."""
-    other = row.baseline
+    """Says whether the faults caused an obligation's outcome; empty unless the run was compared
+    with one without faults."""
+    other = row.baseline  # the same obligation in the run without faults
     if other and other.shares(row.outcome) and not other.is_offset(row.outcome):
-        is_larger = (row.amount or 0) > (other.value or 0) > 0  # all that older summaries show
-        is_larger = bool(other.harm) if other.is_shared else is_larger
+        if other.is_shared:
+            is_larger = bool(other.harm)
+        else:  # older summaries have only the two amounts to compare
+            is_larger = (row.amount or 0) > (other.value or 0) > 0
         return f"{'in part ' * is_larger}also without the faults"
     return f"cause: {cause(other.cause)}" if other and other.cause else ""
 
@@ -137,7 +148,7 @@ def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
     """Yields a sentence for each of the most delayed groups of obligations settled on their day."""
     groups = [(total, total.delayed) for total in owed.totals if total.delayed]
     for total, delayed in sorted(groups, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
-        is_counted = total.kind not in _ISSUERS  # by its subject
+        is_counted = total.kind not in _ISSUERS  # ``subject`` then has the count: "3 trades"
         some = f"{delayed.count:,} of them" if is_counted else plural(delayed.count, "payment")
         yield (
             f"{subject(total)}: {some} ({money(owed, total, delayed)}) "
@@ -156,8 +167,8 @@ def time_scale(day_us: int) -> str:
 
 def still_due(owed: Obligations) -> str:
     """A phrase on the coupons and redemptions that are due but still open; empty without any."""
-    payable = [it for it in owed.totals if it.outcome == "open" and it.kind in _ISSUERS]
-    named = ", ".join(_named(owed, it) for it in payable[:MAX_NAMED])
+    payable = [total for total in owed.totals if total.outcome == "open" and total.kind in _ISSUERS]
+    named = ", ".join(_named(owed, total) for total in payable[:MAX_NAMED])
     return named and f"due and not yet paid: {named}"
 
 

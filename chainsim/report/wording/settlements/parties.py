@@ -1,6 +1,8 @@
-"""Each party's failed and late receipts and its extra liquidity, in a table for each asset.
+"""Builds the summary's tables of harm by party, one table for each asset.
 
-With ``expect.beside``, the tables count only what the faults added.
+A row has the payments to a party that failed or came late (its *receipts*), and the extra liquidity
+that it needed. If the scenario sets ``expect.beside``, which compares the run with one without
+faults, the tables count only what the faults added.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ class Burden(NamedTuple):
     """The harm to one party in one asset, less any that it is known to suffer without faults."""
 
     name: str
-    """Empty for all the parties that the summary doesn't name."""
+    """The party's name; empty in the row that adds up all the remaining parties."""
     failed: Sum
     late: Sum
     extra_liquidity: int | None
@@ -38,14 +40,14 @@ class PartyTable(NamedTuple):
         """Format a row's failed receipts, late receipts and extra liquidity."""
         extra = Sum() if row.extra_liquidity == 0 else Sum.of([row.extra_liquidity])
         failed, late, need = (
-            wording.scaled(it, self.scale) for it in (row.failed, row.late, extra)
+            wording.scaled(part, self.scale) for part in (row.failed, row.late, extra)
         )
         return failed, late, need
 
 
 def shared_scale(money: Settlements, total: Line) -> Scale:
-    """The scale of an asset in all tables of a first screen. Harm is often a small part of what
-    was due, and then gets the next smaller scale."""
+    """Returns the scale, such as millions, that the short summary's tables share for an asset."""
+    # Harm is often a small part of what was due. Dividing by 1,000 permits the next smaller scale.
     harm = max(total.failed.value, total.late.value) or total.delayed.value or total.due.value
     return wording.scale(money, [harm, total.due.value // 1000], total.asset)
 
@@ -53,7 +55,8 @@ def shared_scale(money: Settlements, total: Line) -> Scale:
 def party_tables(money: Settlements, names: Names) -> Iterator[PartyTable]:
     """Yield a table for each asset in which a party came to harm."""
     for total in money.totals:
-        rows = [it for it in _burdens(money, total.asset, names) if any(it[1:])]
+        burdens = _burdens(money, total.asset, names)
+        rows = [row for row in burdens if row.failed or row.late or row.extra_liquidity]
         rows.sort(key=lambda row: (bool(row.name), _amounts(row)), reverse=True)
         if rows:
             yield PartyTable(total.asset, shared_scale(money, total), tuple(rows))
@@ -64,11 +67,13 @@ def _amounts(row: Burden) -> tuple[int, int, int]:
 
 
 def _burdens(money: Settlements, asset: str, names: Names) -> Iterator[Burden]:
-    """Join the lists of payees and of liquidity. Both keep only their worst entries, so a party
-    that one of them lacks counts as unharmed only if that list has all the harm."""
+    """Yields each party's harm, from the run's list of payees and its list of liquidity needs. Both
+    keep only their worst entries, so a party that one list lacks counts as unharmed only if that
+    list is complete."""
     lines = {line.party: line for line in money.payees if line.asset == asset}
     needs = [need for need in money.liquidity if need.currency == asset and need.extra]
     extra = {need.party: need.extra for need in reversed(needs)}  # the largest comes first
+    # The extra liquidity of an unlisted party: none if the list is complete, otherwise unknown.
     unlisted = 0 if money.is_compared and len(needs) < MAX_PARTIES else None
     others = lines.get("", unharmed := Line(asset=asset))
     if not (others.caused("failed") or others.caused("late")):

@@ -1,4 +1,8 @@
-"""Prepares a run's setbacks for its story, also from the summaries of older releases."""
+"""Prepares a run's *setbacks* for the opening sentences of its summary.
+
+A setback is a group of settlements that failed, were late or were delayed for the same reason.
+Summaries that older releases stored have none, so theirs are rebuilt from the totals.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +27,12 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
     stored, outages = summary.money.setbacks, summary.service.outages()
     for setback in recorded_setbacks(summary) if stored is UNSET else stored:
         cause = setback.cause and names.in_cause(setback.cause)
-        # No comparison is needed if the network was out whenever the rows could have been on time.
+        # The window lasts from the first planned time to the last deadline. An outage that covers
+        # it is the cause, even without a comparison with a run without faults.
         window = setback.window_us
-        if window and any(it.from_us <= window[0] and window[1] <= it.until_us for it in outages):
+        if window and any(
+            outage.from_us <= window[0] and window[1] <= outage.until_us for outage in outages
+        ):
             cause = Cause("outage")
         yield replace(
             setback,

@@ -1,4 +1,13 @@
-"""Says what went wrong with the money. What the faults added is kept apart from all the rest."""
+"""Explains failed and late settlements in the sentences of a run's short summary.
+
+An example is "5.00 EUR failed to settle (2 transfers), because of the faults". The input is a
+``Story``, the facts of the run. Each ``Setback`` in it stands for settlements with the same result
+and reason. Its *origin* is ``faults``, ``anyway`` (it also happens without faults) or ``unknown``,
+and no sentence mixes what the faults caused with the rest.
+
+A *loss* is a setback that the faults caused or that the run's verdict warns of. An *order* is an
+authority's command, such as a freeze; value *escapes* if a fault lets it settle despite the order.
+"""
 
 from __future__ import annotations
 
@@ -30,9 +39,10 @@ from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from scenarios.values.units import CLOCK_DAY_US
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
-"""The results of setbacks that make up each concern."""
+"""For each warning of the verdict (a *concern*), the results of the setbacks behind it."""
 
 MIN_DELAY_US: Final = 60_000_000
+"""One minute. Shorter delays go unreported, and shorter lateness is not rounded to minutes."""
 
 MAX_SETBACKS: Final = 6
 """The number of groups of setbacks that are explained; the rest are counted."""
@@ -43,23 +53,23 @@ class Explanation(NamedTuple):
 
     text: str
     is_main: bool = False
-    """Whether it is the only account of a loss, which the short summary therefore needs."""
+    """Whether no other text explains this loss, so that even the short summary must show it."""
 
 
 def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanation]:
-    """Explain the losses, and then setbacks such as what an order rightly blocked. What the
-    ``opening`` has told is left out."""
+    """Explains the losses, and then other setbacks, such as what an order blocked as intended. It
+    leaves out what the summary's ``opening`` sentences have already said."""
     told = [phrase.setbacks for phrase in opening]
-    losses, own = _losses(story), _of_origin(story.money, "anyway", "unknown")
-    groups = losses + _grouped(each for each in own if not _is_loss(story, each))
+    losses, unattributed = _losses(story), _of_origin(story.money, "anyway", "unknown")
+    groups = losses + _grouped(setback for setback in unattributed if not _is_loss(story, setback))
     for group in groups[:MAX_SETBACKS]:
-        if group in losses and _is_default(group):  # The opening has all of ``defaults``.
+        if group in losses and _is_default(group):  # The opening explains every default.
             continue
         clauses = list(filter(None, _passage(story, group)))
         is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
         if group in told:  # The opening has the first clause.
             clauses, is_main = clauses[1:], False
-        elif any(group[0] in setbacks for setbacks in told):  # It has the cause, with the total.
+        elif any(group[0] in setbacks for setbacks in told):  # The opening gave its cause.
             is_main = False
         if clauses:
             yield Explanation("; ".join(clauses), is_main)
@@ -69,9 +79,9 @@ def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanatio
 
 
 def comparison_hint(summary: RunSummary, story: Story) -> str:
-    """Advice for a run in which only a comparison could tell what the faults caused."""
-    # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
-    # fault changes the plan.
+    """Advises a comparison with a run without faults, if only that can show what they caused."""
+    # A recorded reason (``ground``), such as a lack of cash, may itself be an effect of the faults.
+    # Only the reasons that lie in the scenario's plan can't be.
     grounds = {setback.ground for setback in _of_origin(story.money, "anyway", "unknown")}
     may_be_caused = summary.effective_faults and grounds - {"no-step", "planned-late"}
     is_unreliable = story.fork or "safety" in story.outcome.violated
@@ -84,15 +94,16 @@ def _losses(story: Story) -> list[list[Setback]]:
     """The groups of setbacks that are losses, the worst first."""
 
     def rank(group: list[Setback]) -> tuple[bool, bool, bool, bool, int]:
+        # False sorts first: defaults, the faults' effects, failures, money, then the largest value.
         first = group[0]
         is_commodity = wording.is_commodity(story.money, first.asset)
         value = sum(setback.value for setback in group if setback.asset == first.asset)
         is_late = first.result not in FAILURES
         return not _is_default(group), first.origin != "faults", is_late, is_commodity, -value
 
-    own = _of_origin(story.money, "anyway", "unknown")
+    unattributed = _of_origin(story.money, "anyway", "unknown")
     groups = _grouped(_of_origin(story.money, "faults"))
-    groups += _grouped(setback for setback in own if _is_loss(story, setback))
+    groups += _grouped(setback for setback in unattributed if _is_loss(story, setback))
     return sorted(groups, key=rank)
 
 
@@ -103,7 +114,7 @@ def _is_loss(story: Story, setback: Setback) -> bool:
 
 
 def breaches(story: Story, column: Breach) -> list[Setback]:
-    """The setbacks that failed, or those that were late."""
+    """Returns the setbacks of one column of the table of settlements: ``failed`` or ``late``."""
     results = FAILURES if column == "failed" else _RESULTS["late"]
     return [setback for setback in story.money.setbacks or () if setback.result in results]
 
@@ -114,16 +125,17 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
         return ""
     if setbacks[0].origin == "faults":
         return f"{_what(story, setbacks)}, {_because(story, setbacks)}"
-    # Without a known cause, only its payer lets a reader relate a setback to a fault.
+    # If the cause is unknown, the payer's name lets the reader relate the setback to a fault.
     payers = {setback.payers for setback in setbacks}
     is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
     payer = setbacks[0].payers
-    return _own(story, setbacks, payer.largest[0] if is_named and payer.count == 1 else "")
+    name = payer.largest[0] if is_named and payer.count == 1 else ""
+    return _unattributed_clause(story, setbacks, name)
 
 
 def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
-    """Add to the ``total`` of a column the cause that its setbacks share, whatever their results.
-    If some happen anyway, it is the cause of the faults' part, with which ``total`` ends."""
+    """Appends to the phrase on a column's ``total`` the cause that all its setbacks share. Failing
+    that, it appends in brackets the cause shared by those that the faults caused."""
     setbacks = breaches(story, column)
     if because := _shared_cause(story, setbacks):
         return Phrase(total.topic, f"{total.text}, {because}", setbacks)
@@ -135,7 +147,8 @@ def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
 
 def _shared_cause(story: Story, setbacks: Sequence[Setback]) -> str:
     """The clause on the known cause of all ``setbacks``; empty if they have none in common."""
-    causes = [each.cause for each in setbacks if each.cause and each.cause.kind != "unknown"]
+    recorded = (setback.cause for setback in setbacks)
+    causes = [cause for cause in recorded if cause and cause.kind != "unknown"]
     if not causes or len(causes) < len(setbacks):
         return ""
     # One clause can name several absent parties, but only one step that was late.
@@ -156,7 +169,7 @@ def _passage(story: Story, group: Sequence[Setback]) -> Iterator[str]:
     """Yield the clauses on a group of setbacks."""
     first = group[0]
     if first.origin != "faults":
-        yield _own(story, group)
+        yield _unattributed_clause(story, group)
         return
     yield f"{_what(story, group)}, {_because(story, group)}"
     is_refused = len(group) == 1 and first.result == "failed" and first.code.startswith("E_")
@@ -171,7 +184,8 @@ def _is_default(group: Sequence[Setback]) -> bool:
     return any(setback.defaults for setback in group)
 
 
-def _own(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+def _unattributed_clause(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+    """Describes setbacks whose origin is ``anyway`` or ``unknown``, with the best known reason."""
     words = _what(story, group, payer)
     if group[0].is_offset:
         return f"{words}, {_because(story, group)}, but that is no net loss"
@@ -191,9 +205,10 @@ def _own(story: Story, group: Sequence[Setback], payer: str = "") -> str:
 
 
 def _waited_for_steps(story: Story, setback: Setback) -> bool:
-    """Whether a setback is that of verbs which were dropped, or which still wait at the end."""
+    """Whether a setback is due to scenario steps that were never sent, or still wait at the end."""
     if setback.ground == "not-received" and setback.result == "unpaid":
-        return all(verb_noun(story.verb_business, it.kind, it.series) for it in setback.business)
+        verbs = story.verb_business
+        return all(verb_noun(verbs, entry.kind, entry.series) for entry in setback.business)
     return setback.ground == "not-sent"
 
 
@@ -216,14 +231,16 @@ def escapes(story: Story) -> Iterator[str]:
 
 
 def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
-    """State the cooperation on which the result rests, and how to run without it."""
+    """Yields clauses on a step that met a delayed order or a censored request. Either the step got
+    ahead of the order, or the simulator made it wait. The result then rests on that wait, so the
+    clauses say how to run without it."""
     step = summary.held_back
     if not step or step.is_expected:
         return
     censored_party = names.party(step.censored_party)
     step = replace(step, party=names.party(step.party), censored_party=censored_party)
     among = f" (one of {step.count:,} overtaken orders)" if step.count > 1 else ""
-    if step.blocked == "moved":
+    if step.blocked == "moved":  # the party changed its custodian
         order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}{among}"
         yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
         yield "the escaped value counts only what was then paid or sold"
@@ -253,8 +270,8 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
 
 
 def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
-    """The setbacks worth telling. A mere delay is one only in real days, and only if no
-    comparison shows what the faults held up."""
+    """Returns the setbacks with these origins. Mere delays within the deadline count only if they
+    are long, the days last 24 hours, and no run without faults shows what the faults held up."""
 
     def matters(setback: Setback) -> bool:
         if setback.result != "delayed":
@@ -262,7 +279,8 @@ def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
         is_long = money.details.day_us == CLOCK_DAY_US and setback.longest_us >= MIN_DELAY_US
         return setback.origin == "unknown" and is_long
 
-    return [each for each in money.setbacks or () if each.origin in origins and matters(each)]
+    setbacks = (setback for setback in money.setbacks or () if setback.origin in origins)
+    return list(filter(matters, setbacks))
 
 
 def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
@@ -290,6 +308,7 @@ def _what(story: Story, group: Sequence[Setback], payer: str = "") -> str:
 
 
 def _result(story: Story, group: Sequence[Setback]) -> str:
+    """Returns the predicate for a group of setbacks, such as "failed to settle"."""
     first = group[0]
     longest_us = max(setback.longest_us for setback in group)
     if first.order:
@@ -309,10 +328,11 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
             delay = _up_to(group) + long_duration(longest_us)
             return f"settled {delay} later than planned"
     verb = "settled"
-    # What the faults only made later would have missed the close without them too.
+    # The result ``later`` means late even without the faults, so they didn't make it miss the
+    # close.
     if story.money.missed_close and first.result != "later":
         verb = "missed the close and settled"
-    # The faults may have added to a lateness that an older summary records as shared.
+    # The length is left out for ``anyway``: in an older summary, the faults may have added to it.
     if first.origin == "anyway" or not longest_us:
         return f"{verb} late"
     return f"{verb} {_lateness(story.money, longest_us, group)}"
@@ -333,6 +353,7 @@ def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str
 
 
 def _business(story: Story, group: Sequence[Setback]) -> str:
+    """Counts a group's settlements by kind, such as "2 trades of PIB-5Y and a coupon"."""
     counts = Counter[str]()
     series: dict[str, set[str]] = {}
     for setback in group:
@@ -354,6 +375,8 @@ def _business(story: Story, group: Sequence[Setback]) -> str:
 
 
 def _because(story: Story, group: Sequence[Setback]) -> str:
+    """Returns the "because" clause for a group. If absent parties left securities unsold by bidding
+    too late, it says that they missed the auction."""
     cause = joint(setback.cause for setback in group)
     is_absence = cause and cause.kind == "absent" and not (cause.censor or cause.outage)
     results = {setback.result for setback in group}
@@ -377,6 +400,6 @@ def because_of(cause: Cause | None) -> str:
         return "because a fault revoked a licence"
     if cause.kind == "fault":
         return f"because of the transactions that a fault made {cause.party} send"
-    if cause.kind == "absent" and cause.outage:  # in either order
+    if cause.kind == "absent" and cause.outage:  # either may have come first
         return f"because {brief_cause(replace(cause, outage=UNSET))} and the network was out"
     return f"because {brief_cause(replace(cause, type=f'a {noun_of([cause.type])}'))}"

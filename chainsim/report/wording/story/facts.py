@@ -1,4 +1,7 @@
-"""Derives the facts behind the opening of a run's summary."""
+"""Collects a run's ``Story``: the facts from which the first sentences of its summary are written.
+
+``opening.py`` and ``cost.py`` choose and write those sentences.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,8 @@ from chainsim.results.values.summary import RunSummary
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):
-    """The facts of a run's opening. Parties have their display names, texts are clauses, and the
-    size doesn't grow with that of the run."""
+    """The facts for a summary's opening. Parties have their display names, texts are clauses
+    without a capital or a full stop, and the size doesn't grow with that of the run."""
 
     outcome: Outcome
     alarms: tuple[str, ...]
@@ -30,18 +33,23 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     is_cut_short: bool
     """Whether the run was interrupted or the simulator failed, so that more could still settle."""
     money: Settlements
-    """The totals, impacts and setbacks, without the lists of parties and rows."""
+    """The totals of settlements and the groups of failed or late ones, without single entries."""
     holdings: str
     """The state of the holdings if a safety rule was broken; otherwise empty."""
     late_bidders: tuple[str, ...]
+    """The parties whose bids came too late for an auction."""
     recovery: Recovery
+    """The outages of the run."""
     order_fates: tuple[OrderFate, ...]
+    """For each of ``money.escapes``, what became of the authority's order that value escaped."""
     fork: ForkAccount | None
+    """The texts on the run's fork, if it has one."""
     verb_business: tuple[VerbBusiness, ...]
+    """The settlements that only a scenario's verbs (actions such as ``pay``) asked for."""
     cause_of_steps: str
-    """The absence to which all failed steps go back, if there is one."""
+    """A clause on the absent party that caused all failed steps; empty if there is none."""
     stranded: tuple[str, ...]
-    """The holdings that lost licences left stranded."""
+    """Clauses on the holdings that are left at custodians without a licence."""
 
     @property
     def is_in_doubt(self) -> bool:
@@ -50,10 +58,10 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def story_of(summary: RunSummary, names: Names) -> Story:
-    """The story of a fresh or stored run; ``summarise`` makes a summary of a ``RunResult``."""
+    """Returns the story of a run. For a ``RunResult``, call ``summarise`` first."""
     outcome = outcome_of(summary)
     late_bids = (bid for sale in summary.settlement.auctions for bid in sale.late_bids or ())
-    # While a fork lasts, its account says whose holdings are in doubt.
+    # While a fork lasts, the text on the fork says whose holdings are in doubt.
     is_split = summary.fork and summary.fork.ledgers > 1
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
     return Story(
@@ -73,9 +81,12 @@ def story_of(summary: RunSummary, names: Names) -> Story:
 
 
 def _named_money(summary: RunSummary, names: Names) -> Settlements:
+    """Returns the run's settlements with names for ids, and without the lists that no sentence
+    uses."""
     money = summary.money
     if money.setbacks is msgspec.UNSET and money.count("late_anyway"):
-        # Older releases counted these rows towards the extension that the faults needed.
+        # An older release's extension of the day can't be blamed on the faults: it includes
+        # settlements that are late without them too.
         money = replace(money, extension=msgspec.UNSET)
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     escapes = []

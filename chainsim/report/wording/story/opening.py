@@ -1,8 +1,11 @@
-"""Chooses the sentences with which the short summary opens: the worst concern, and then another
-kind of loss or else the service.
+"""Chooses the sentences with which a run's short summary opens.
 
-It has at most two, unless the full text of violations and defaults is longer, or a shortfall would
-displace a stop of service. They name no fault, because each fault has a lane in the timeline.
+The first is on the worst *concern* (a reason to warn, such as failed settlements). The second is on
+another kind of loss, or else on the network's service. There are more than two only to report all
+violations and defaults, or both a vault's shortfall and an outage. No sentence names a fault,
+because the timeline below them has a row for each.
+
+The ``Story`` has the facts of the run, and a ``Phrase`` is a clause with its topic.
 """
 
 from __future__ import annotations
@@ -32,20 +35,23 @@ from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
 _FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
+"""The topics on which something failed, as opposed to mere warnings."""
 
 
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
-    """The opening's clauses. Their topics tell the rows below what they need not repeat."""
-    full_text = [Phrase("default", clause) for clause in cost.defaults(story)]
+    """Returns the opening's clauses. Their topics tell later rows what they need not repeat."""
+    # Alarms and defaults are always reported in full. The other phrases share the remaining room.
+    required = [Phrase("default", clause) for clause in cost.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
-        full_text[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
+        required[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.is_in_doubt:
-        return full_text
+        return required
     losses = _losses(summary, story)
-    found = [*losses, *_other_concerns(summary, story, names)]
-    phrases, is_long = losses or found[:1], "outage" in story.outcome.concerns
+    candidates = [*losses, *_other_concerns(summary, story, names)]
+    phrases = losses or candidates[:1]
+    has_long_outage = "outage" in story.outcome.concerns
     if losses and all(loss.topic != "failed" for loss in losses):
-        phrases += (phrase for phrase in found if phrase.topic == "blocked")
+        phrases += (phrase for phrase in candidates if phrase.topic == "blocked")
     if stranded := _stranded(summary, story, names):
         # A lasting loss of access follows a failure, but comes before any mere warning.
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
@@ -54,53 +60,59 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     told = phrases[0].setbacks if phrases else ()
     has_cause = bool(told) and all(setback.cause for setback in told)
     if not (story.money.is_compared or has_cause) and absent_us > down_us:
-        # No cause of a loss is known, but readers take the next sentence for it.
-        phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
+        # The loss has no known cause, and readers will take the next sentence for it. So the
+        # parties without service come first, since they were away for longer than the network.
+        phrases += (phrase for phrase in candidates[1:] if phrase.topic == "unserved")
     if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
-        is_worse = is_long and phrases and phrases[0].topic == "unserved"
-        phrases.insert(0 if is_worse else len(phrases), _service(summary, story))
+        is_outage_first = has_long_outage and phrases and phrases[0].topic == "unserved"
+        phrases.insert(0 if is_outage_first else len(phrases), _service(summary, story))
     if summary.changes and (races := summary.changes.races):
-        # Races explain the changed balances, and the failures too if only their losers have failed.
+        # In a race, the faults changed which buyer got the last room under a limit. That explains
+        # the changed balances, and the failures too if only the races' losers have failed.
         failures = sum(setback.count for setback in cost.breaches(story, "failed"))
         explained = ("changed", "failed") if failures <= len(races) else ("changed",)
         phrases = [phrase for phrase in phrases if phrase.topic not in explained]
         position = sum(phrase.topic in _FAILURES for phrase in phrases)
         phrases.insert(position, _race(summary, races, names))
-    phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
-    full_text = [phrase for phrase in full_text if phrase.text]
-    room = max(0, MAX_SENTENCES - len(full_text))
+    phrases.append(_all_is_well(summary, story, is_calm=not (required or story.outcome.concerns)))
+    required = [phrase for phrase in required if phrase.text]
+    room = max(0, MAX_SENTENCES - len(required))
     phrases = [phrase for phrase in phrases if phrase.text]
     if story.recovery.outages and any(phrase.topic == "shortfall" for phrase in phrases[:room]):
-        # A shortfall says nothing about the network, so the stop is told whatever the room.
-        return full_text + [each for each in phrases if each.topic not in ("unserved", "money")]
-    return full_text + phrases[:room]
+        # A vault's shortfall says nothing about the network, so the outage is reported as well.
+        return required + [
+            phrase for phrase in phrases if phrase.topic not in ("unserved", "money")
+        ]
+    return required + phrases[:room]
 
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
-    """A phrase for each kind of loss, the worst first. But what the faults may have caused comes
-    before what happens anyway, and then money before ounces and tonnes. After faults, what happens
-    anyway can only lead: it must not displace their effects."""
+    """Returns a phrase for each kind of loss: value that escaped an order, failed, or was late.
+
+    What the faults may have caused comes before what happens anyway (without faults too), and money
+    comes before commodities.
+    """
     money = story.money
     losses: list[tuple[bool, bool, Phrase]] = []
 
     def add(phrase: Phrase, parts: Sequence[Escape | Setback]) -> None:
-        is_anyway = all(isinstance(it, Setback) and it.origin == "anyway" for it in parts)
-        is_commodity = all(wording.is_commodity(money, it.asset) for it in parts)
+        is_anyway = all(isinstance(part, Setback) and part.origin == "anyway" for part in parts)
+        is_commodity = all(wording.is_commodity(money, part.asset) for part in parts)
         losses.append((is_anyway, is_commodity, phrase))
 
     if money.escapes:
         clause = wording.escaped(money) if money.escapes[1:] else next(cost.escapes(story))
         add(Phrase("escaped", clause), money.escapes)
-    found = story.outcome.concerns
-    is_told = wording.defaulted(money) and wording.is_only_default(money)
-    if ("unpaid" in found or "failed" in found) and not is_told:
+    topics = story.outcome.concerns
+    is_only_default = wording.defaulted(money) and wording.is_only_default(money)
+    if ("unpaid" in topics or "failed" in topics) and not is_only_default:
         failures = cost.breaches(story, "failed")
         phrase = Phrase("failed", cost.explained(story, failures), failures)
         if not phrase.text:
             total = Phrase("failed", wording.failed_or_blocked(summary.money))
             phrase = cost.with_shared_cause(story, "failed", total)
-        add(phrase, [it for it in failures if not it.is_rightly_blocked])
-    if "late" in found:
+        add(phrase, [setback for setback in failures if not setback.is_rightly_blocked])
+    if "late" in topics:
         late = cost.breaches(story, "late")
         phrase = Phrase("late", cost.explained(story, late), late)
         if not phrase.text:
@@ -109,13 +121,15 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         add(phrase, late)
     losses.sort(key=lambda loss: loss[:2])
     if summary.effective_faults:
-        # The losses that happen anyway are the last ones.
+        # Drop the losses that happen anyway, which would displace the faults' effects. They are
+        # sorted last. One stays if there is no other loss.
         del losses[max(1, sum(not is_anyway for is_anyway, _, _ in losses)) :]
     return [phrase for _, _, phrase in losses]
 
 
 def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
-    """Name winner, loser and cause of the first race for headroom that the faults decided."""
+    """Names the winner, loser and cause of the first race that the faults decided. Buyers race for
+    *headroom*, the room that is left under a limit on the holders of a series."""
     race, *others = races
     winner, loser = names.party(race.winner), names.party(race.loser)
     words = f"{winner} got the last headroom in {race.series} instead of {loser}"
@@ -126,7 +140,8 @@ def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
 
 
 def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
-    """Name what the faults left stranded or, without a comparison, all that they may have."""
+    """Names the holdings that the faults left at a custodian without a licence. If the run was not
+    compared with one without faults, any such holdings count."""
     clause = stranded_by_faults(summary, names)
     if summary.effective_faults and not story.money.is_compared:
         clause = next(iter(story.stranded), "")
@@ -134,10 +149,10 @@ def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
 
 
 def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator[Phrase]:
-    """Yield what leads if no settlement went wrong, the worst first."""
+    """Yields the phrases that can open the summary if there is no loss, the worst first."""
     if summary.money.blocked and not summary.ok:  # that explains the failed steps
         yield Phrase("blocked", wording.blocked(summary.money))
-    if "open" in story.outcome.concerns:  # the steps that wait have no amount
+    if "open" in story.outcome.concerns:  # before the clause on steps, which has no amount
         yield Phrase("open", wording.still_open(summary.money))
     for clause in step_clauses(summary, names):
         yield Phrase("unmet", clause)
@@ -152,7 +167,7 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
             yield phrase._replace(text=f"for a time, {who} had no service, and {wait}")
         elif phrase.topic == "changed":
             yield phrase._replace(text=phrase.text + _because_of_move(summary, names))
-        elif phrase.topic == "diverged":  # The phrase begins with an id.
+        elif phrase.topic == "diverged":  # It begins with an id, which must not be capitalised.
             yield phrase._replace(text=f"after a software bug, {phrase.text}")
         elif phrase.topic not in ("outage", "short-outages", "idle-faults", "untested-faults"):
             # The sentence on the service has the outages, and each fault without effect has a row.
@@ -162,7 +177,8 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
 
 
 def _because_of_move(summary: RunSummary, names: Names) -> str:
-    """The cause of all changed balances if that is a move, which has no lane to explain them."""
+    """Returns ", because …" if one investor's change of custodian caused all changed balances. Such
+    a move is no fault, so the timeline doesn't show it."""
     balances = summary.changes.balances if summary.changes else ()
     causes = [cause for balance in balances for cause in balance.causes]
     if len({cause.family for cause in causes}) != 1 or not causes[0].move:
@@ -172,7 +188,7 @@ def _because_of_move(summary: RunSummary, names: Names) -> str:
 
 def warnings(summary: RunSummary) -> list[Phrase]:
     """A phrase for each concern that the rows of settlements don't show, the worst first."""
-    money, found = summary.money, outcome_of(summary).concerns
+    money, topics = summary.money, outcome_of(summary).concerns
     changed = wording.changed(summary.changes, with_party=False) if summary.changes else ""
     of_money = (
         Phrase("overnight", credit_wording.overnight_explained(money)),
@@ -181,9 +197,10 @@ def warnings(summary: RunSummary) -> list[Phrase]:
         Phrase("missed-bids", wording.missed_bids(money)),
         Phrase("extended", wording.extension(money)),
     )
-    phrases = [it._replace(text=on_branch(summary, it.text)) for it in of_money]
+    phrases = [phrase._replace(text=on_branch(summary, phrase.text)) for phrase in of_money]
     phrases += concerns(summary)
-    return sorted((it for it in phrases if it.topic in found), key=lambda it: found.index(it.topic))
+    phrases = [phrase for phrase in phrases if phrase.topic in topics]
+    return sorted(phrases, key=lambda phrase: topics.index(phrase.topic))
 
 
 def outage_length(summary: RunSummary, recovery: Recovery) -> str:
@@ -218,8 +235,9 @@ def _service(summary: RunSummary, story: Story) -> Phrase:
     return Phrase("outage", words)
 
 
-def _business(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
-    """Say that nothing went wrong with the money, if that is known."""
+def _all_is_well(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
+    """Says that everything settled, if that is known. Otherwise a run without faults that
+    ``is_calm`` (it has no alarm or concern) only says that it had no faults."""
     money = summary.money
     is_complete = money.totals and money.count("on_time") == money.count("due")
     if is_complete and money.source == "plan" and not summary.transactions.open:

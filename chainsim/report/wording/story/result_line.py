@@ -1,4 +1,8 @@
-"""Words the closing line of the short summary. Unless the run is good, that line says why."""
+"""Writes the last line of a run's short summary: the result and, unless all is well, the reason.
+
+An example is "no violation found, but 2 settlements came late". Such a reason to warn is called a
+*concern*.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_LENGTH: Final = 77
-"""The room beside the verdict's symbol. A second concern is named only if it fits."""
+"""The columns left in a line after the verdict's symbol. A second concern must fit into them."""
 
 REASONS: Final[dict[Concern, str]] = {
     "diverged": "a validator miscalculated a balance",
@@ -47,15 +51,15 @@ REASONS: Final[dict[Concern, str]] = {
     "untested-faults": "{untested} met no request (untested)",
     "stuck": "a validator decided nothing after the steps",
 }
-"""Each concern in a few words. The opening and the rows above the line have the details."""
+"""Each concern in a few words; ``_reasons`` fills the placeholders."""
 
 
 def result_line(summary: RunSummary) -> str:
-    """The result with its reason, followed by any unsafe quorum or default."""
+    """Returns the result with its reason, followed by any unsafe quorum or issuer's default."""
     outcome, line = outcome_of(summary), result_of(summary)
     if outcome.tone == "good":
         checks = plural(sum(check.judged for check in counted(summary)), "check")
-        expectations = plural(sum(each.asked for each in summary.expectations), "expectation")
+        expectations = plural(sum(entry.asked for entry in summary.expectations), "expectation")
         line += f": {checks} and {expectations}"
     elif summary.exit_code == ExitCode.EXPECTATION:
         line += f": {failed_expectation(summary)}"

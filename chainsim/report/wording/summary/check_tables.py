@@ -1,4 +1,8 @@
-"""The tables of checks and expectations."""
+"""Builds the two tables in a run's summary that list its checks and its expectations.
+
+A *check* tests a property, such as agreement. An *expectation* is a result that the scenario asks
+for, such as the outcome of a *verb* (an action such as ``pay``) or of a single scripted step.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSumma
 from chainsim.support.text.quantities import plural
 
 MAX_VERBS: Final = 20
-"""Later verbs that end as expected are counted among the scripted steps, and not listed."""
+"""The verbs that get a row. Later ones that end as expected are counted with the scripted steps."""
 HOLDS: Final = Cell("✓", "good")
 FAILS: Final = Cell("✗ FAILS", "bad")
 MISSED: Final = Cell("! missed", "warning")
@@ -36,7 +40,8 @@ def check_table(summary: RunSummary) -> Table:
 
 
 def _findings(check: CheckLine) -> list[str]:
-    """The text of each finding. A stall like the one before it only says who is stuck."""
+    """Returns the text of each finding. A stall with the same diagnosis as the one before it is
+    shortened to the part that says who is stuck."""
     texts, previous = [], None
     for finding in check.findings:
         stall = finding.stall
@@ -50,31 +55,31 @@ def expectation_table(summary: RunSummary) -> Table:
     """The expectations, with one row for all scripted steps that passed. An interrupted run has
     none, because they are not judged."""
     rows: list[tuple[Cell | str, ...]] = []
-    smooth = 0
+    passed_steps = 0
     verbs = 0
     for line in summary.expectations if summary.ended != "interrupted" else ():
         verbs += line.subject == "verb"
         is_surplus = line.subject == "verb" and line.asked and verbs > MAX_VERBS
         if line.is_met and (line.subject == "step" or is_surplus):
-            smooth += 1
+            passed_steps += 1
         elif not line.applicable:
             text = f"{line.title}: {line.shown.wanted}: {line.shown.got}"
             rows.append((NOT_JUDGED, Cell(text, "dim")))
-        elif not line.asked:
+        elif not line.asked:  # the line only informs
             rows.append((Cell("·", "dim"), f"{line.name}: {line.got}; this doesn't fail the run"))
         elif line.missed or line.untested:
             rows.append((MISSED if line.missed else UNTESTED, _comparison(line)))
         else:
             rows.append((HOLDS if line.ok else FAILS, _comparison(line)))
-    if smooth:
-        steps = plural(smooth, "scripted step")
+    if passed_steps:
+        steps = plural(passed_steps, "scripted step")
         rows.append((HOLDS, f"{steps} got the code that the script expects"))
     return Table("Expectations", ("", ""), rows)
 
 
 def _comparison(line: ExpectationLine) -> str:
     """Describe an expectation's required value and, if it differs, the actual value."""
-    is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
+    is_refusal = line.subject == "verb" and line.got != line.wanted  # ``got`` then adds a reason
     label = "wanted " if is_refusal or not line.is_met else ""
     text = f"{line.title}: {label}{line.shown.wanted}"
     if not line.is_met or not (line.got == line.wanted or line.subject == "liveness"):

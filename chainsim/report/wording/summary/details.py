@@ -1,4 +1,9 @@
-"""The rows that ``--verbose``, a pipe and the report add to the short summary."""
+"""The rows that ``--verbose``, piped output and the HTML report add to a run's short summary.
+
+Each ``Row`` is a label and a line of text, on the money, the effects of attacks, or the validators.
+The ``Story`` has the facts behind the summary's ``opening`` sentences, which no row repeats. An
+*escape* is value that settled despite an authority's order, such as a freeze, because of a fault.
+"""
 
 from __future__ import annotations
 
@@ -33,11 +38,13 @@ from scenarios.schema import Scenario
 from scenarios.values.units import PPM
 
 MAX_ATTACKERS: Final = 4
+"""The maximum number of attacking clients that get a row."""
 _REPAIRS: Final = {
     "disk-repaired": "found and discarded damaged data on restarting",
     "state-piece-refused": "rejected wrong pieces of the ledger while catching up",
     "state-transferred": "fetched the ledger's state from the others to catch up",
 }
+"""The phrase for each trace event by which a validator repaired itself."""
 
 
 def details(
@@ -47,10 +54,12 @@ def details(
     scenario: Scenario | None,
     opening: Sequence[Phrase],
 ) -> Iterator[Row]:
-    """Yield the facts that neither the short summary nor a table has. Some have no text."""
+    """Yields the rows that neither the short summary nor a table has. The caller drops those whose
+    text is empty."""
     escapes = list(cost.escapes(story))
     # The opening has the first clause on a single escape, but only the sum of several.
-    if len(story.money.escapes or ()) == 1 and any(it.topic == "escaped" for it in opening):
+    is_in_opening = any(phrase.topic == "escaped" for phrase in opening)
+    if len(story.money.escapes or ()) == 1 and is_in_opening:
         del escapes[0]
     yield from (Row("escaped", on_branch(summary, clause)) for clause in escapes)
     for cause in cost.explanations(story, opening):
@@ -59,12 +68,13 @@ def details(
     for clause in credit_wording.caveats(summary.money, names.party):
         yield Row("credit", on_branch(summary, clause))
     yield Row("due", on_branch(summary, still_due(summary.obligations)))
-    if summary.money.source == "obligations":  # The totals of such older runs leave auctions out.
+    if summary.money.source == "obligations":  # An old release's totals, which omit auctions.
         yield from _unsettled_auctions(summary)
-    if "extended" not in story.outcome.concerns:  # An extension that was used is a warning.
+    if "extended" not in story.outcome.concerns:  # A day that was extended has a warning instead.
         yield Row("extension", on_branch(summary, wording.extension(summary.money)))
     if summary.money.setbacks is UNSET and summary.effective_faults:
-        # Older releases didn't record the lengths by which the short summary chooses this row.
+        # The short summary shows this row only for long delays, but older releases didn't record
+        # their lengths.
         yield Row("delayed", on_branch(summary, wording.delayed(summary.money)))
     yield from _held_up(summary)
     yield Row("order", "; ".join(cost.held_back(summary, names)))
@@ -92,8 +102,9 @@ def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
 
 
 def _held_up(summary: RunSummary) -> Iterator[Row]:
-    """The most value that waited at one moment, if all of it settled later. Value that never
-    settled may have been refused on arrival, and is told as a setback."""
+    """Yields rows on the largest value that the faults kept waiting at one moment, if all of it
+    settled later. Value that never settled may not have waited at all, and is reported as a
+    failure."""
     money = summary.money.shown
     waited = [held for held in money.hold_ups if held.value_held_up and not held.never_settled]
     for held in waited[: wording.MAX_ASSETS]:
@@ -108,14 +119,14 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
     the requests of attacking clients. The table of faults lists each validator's acts."""
     highlights = summary.highlights or Highlights()
     acted = {node for fault in summary.effective_faults if fault.behaviour for node in fault.nodes}
-    caught = {node for watcher in summary.watchers for node in watcher.liars}
+    caught = {node for watcher in summary.watchers for node in watcher.liars}  # by light observers
     if unproven := sorted(acted - caught - set(summary.culprits)):
         yield Row("no proof", f"against {node_names(unproven)}")
     for fault in censoring_faults(summary):
         idle = [deeds.node for deeds in fault.deeds or () if not deeds.has_led]
-        backers = [node for node in idle if node not in (*acted, *summary.culprits)]
-        if backers and traits_of(fault.behaviour).AS_PRIMARY:
-            yield Row("attack", f"{node_names(backers)} never led, but would have censored too")
+        accomplices = [node for node in idle if node not in (*acted, *summary.culprits)]
+        if accomplices and traits_of(fault.behaviour).AS_PRIMARY:
+            yield Row("attack", f"{node_names(accomplices)} never led, but would have censored too")
     waits = highlights.attack_waits
     if waits and not outcome_of(summary).violated:
         during, usual = waits.during, waits.undisturbed
@@ -142,7 +153,7 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
 
 
 def _validators(summary: RunSummary) -> Iterator[Row]:
-    """The validators that run but don't vote, and those that repaired themselves."""
+    """Yields rows on the validators that run but don't vote, and on those that self-repaired."""
     highlights = summary.highlights or Highlights()
     for node, since_us in voters_of(summary).alone.items():
         since = moment(summary, since_us)
@@ -160,8 +171,9 @@ def _validators(summary: RunSummary) -> Iterator[Row]:
 
 
 def _spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
-    """A hint at ``sites`` if a standby replaced one of several nodes that a fault names together.
-    Unlike a city, such nodes usually fail for a reason that their standbys share."""
+    """Returns a hint to set ``sites = "both"`` if a fault hit several named nodes at once, and one
+    of them switched to its standby site. Nodes that fail together without sharing a city usually
+    fail for a reason that would hit their standby sites too."""
     moves = (summary.highlights and summary.highlights.moves) or ()
     faults = dict(enumerate(scenario.faults)) if scenario else {}
     for line in summary.effective_faults:

@@ -1,5 +1,9 @@
-"""Lists a run's routine business as the rows of one table: licences, seats, rulings, refusals
-and moves."""
+"""Lists a run's business events as the rows of one table in its summary.
+
+The events are changes of licences and of the validator set, transactions that the ledger refused,
+*rulings* (orders of an authority, such as a freeze) and *moves* (an investor's change of
+custodian).
+"""
 
 from __future__ import annotations
 
@@ -26,16 +30,17 @@ from scenarios.values.client_ids import party_of
 from scenarios.verbs.table import VERBS
 
 MAX_ROWS: Final = 200
-"""Later events are only counted."""
+"""The number of events that get a row; later ones are only counted."""
 
 _CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
 
 _Timed = tuple[int | None, str, str]
-"""The time of an event, if it is known, and the other cells of its row."""
+"""An event as ``(time, event, details)``. The time is None if it is unknown, and ``NEVER_US`` for a
+state at the end of the run."""
 
 
 class EventRow(NamedTuple):
-    """A row of the table. Its cells are plain text, and may contain users' names."""
+    """A row of the table. Its cells are unescaped text, and may contain names that users chose."""
 
     when: str
     event: str
@@ -43,11 +48,11 @@ class EventRow(NamedTuple):
 
 
 def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
-    """The events in the order of their times; those of unknown time come first."""
+    """Returns a row for each event, earliest first. Events of unknown time come before all."""
     highlights = summary.highlights or Highlights()
     events = [*_permissions(summary, names)]
     events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
-    events += (_act(act, summary, names) for act in highlights.all_acts)
+    events += (_act_event(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
         events.append((NEVER_US, "new holidays", f"moved {listed(moved)} to another business day"))
     for firm in highlights.custody or ():
@@ -71,6 +76,7 @@ def _when(at_us: int | None, summary: RunSummary) -> str:
 
 
 def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
+    """Yields the changes of licences, of the validator set and of validators' keys."""
     highlights = summary.highlights or Highlights()
     for change in highlights.licence_changes or ():
         yield change.at_us, "licence", licence_template(change).format(names.party(change.party))
@@ -86,14 +92,15 @@ def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
             yield seats.at_us, "membership", f"{names.of(seats.rekeyed)} changed keys"
     for node, at_us in highlights.withdrawn_admissions or ():
         yield at_us, "membership", f"the admission of {names.of([node])} was withdrawn"
-    revoked = {it.party for it in highlights.licence_changes or () if it.state == "REVOKED"}
+    licence_changes = highlights.licence_changes or ()
+    revoked = {change.party for change in licence_changes if change.state == "REVOKED"}
     if kept := [node.id for node in summary.nodes if node.id in revoked and not node.removed]:
         seat = "still had a validator's seat, despite the revocation"
         yield NEVER_US, "membership", f"{names.of(kept)} {seat}"
 
 
 def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
-    """A change of membership that Byzantine validators opposed, or had to sign."""
+    """Describes a change of the validator set that Byzantine validators opposed, or had to sign."""
     result = {OK: "accepted", "": "in no block"}.get(vote.code, f"refused ({vote.code})")
     signatures = f"{plural(vote.honest_signatures, 'honest signature')} and {vote.needed} required"
     parts = [f"{_CHANGES[vote.change]} {names.of([vote.validator])}: {result}, with {signatures}"]
@@ -106,7 +113,8 @@ def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
     return vote.at_us, "contested vote", "; ".join(parts)
 
 
-def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
+def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
+    """Describes an ``Act``: one or several like rulings, moves, refusals or lapsed allotments."""
     parties = [names.party(act.subject)]
     if act.custodian:
         parties = [f"{parties[0]} to {names.party(act.custodian)}".lstrip()]
@@ -115,7 +123,7 @@ def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
     event, what = "move", holdings(act.amounts, summary)
     if what and act.count > 1:
         what += " in all"
-    # The detail is that of the first act, and the others may have met or set other limits.
+    # Only the first transaction's detail is recorded, and it need not be true of the others.
     detail = (act.detail or "") if act.count == 1 else ""
     if act.kind == "ruling":
         event = RULINGS[act.type]

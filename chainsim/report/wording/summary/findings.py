@@ -1,7 +1,7 @@
-"""The failed checks of a run, in few enough lines to share the last screen with the verdict.
+"""Reports a run's failed checks in a few rows, which fit on one screen with the verdict.
 
 A fork or a stall breaks many checks at once. The rows explain one failure of each kind, and name
-the others. The table of checks has every finding, with its hashes, rule numbers and quoted faults.
+the others. The separate table of checks lists every *finding*, which is one violation of a check.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from chainsim.support.text.quantities import plural
 MAX_FAILURES: Final = 3
 """The number of failed checks that the rows explain."""
 NAME_CELLS: Final = 40
-"""The room for a list of validators."""
+"""The maximum width of a list of validators, in terminal columns."""
 _BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
-"""The checks whose rules are chainsim's. The others test a user's rules, in the user's words."""
+"""The checks of chainsim's own rules. The others test rules that a user wrote and worded."""
 
 
 def findings(summary: RunSummary) -> list[Row]:
-    """The rows on the failed checks."""
+    """Returns the rows that explain the main failed checks, and one that names the rest."""
     failed = [check for check in counted(summary) if not check.ok]
     explained = _main_failures(failed, is_forked=bool(summary.fork))[:MAX_FAILURES]
     rows = [row for check in explained for row in _explanation(summary, check)]
@@ -49,7 +49,7 @@ def _explanation(summary: RunSummary, check: CheckLine) -> Iterator[Row]:
         yield from _others_waiting(check)
         yield Row("cause", first.stall.short_explanation or first.stall.explanation)
     elif first and check.kind == "safety" and check.name in _BUILT_IN:
-        # Its finding is about digests and the protocol's rules, so say what it means instead.
+        # The finding speaks of digests and protocol rules, so the row says what it means instead.
         place = f"at {summary.clock.at(first.at_us)}"
         if first.node:
             place += f", at {shown_node(first.node)}"
@@ -73,14 +73,14 @@ def _others_waiting(check: CheckLine) -> Iterator[Row]:
 
 
 def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:
-    """The checks to explain: all of a user's rules, then the earliest failure of each kind."""
+    """Chooses the checks to explain: all of a user's, then the earliest failure of each kind."""
     earliest: dict[str, CheckLine] = {}
     for check in sorted(failed, key=_failed_us):
         if check.name in _BUILT_IN:
             earliest.setdefault(check.kind, check)
     if is_forked:
-        # The fork stands for the violations of safety and liveness. It doesn't
-        # explain a failed check of money, because each branch must be lawful by itself.
+        # The text on the fork covers the violations of safety and liveness. It doesn't explain a
+        # failed check of money, because each branch must obey the rules on its own.
         earliest.pop("safety", None)
         earliest.pop("liveness", None)
     return [check for check in failed if check.name not in _BUILT_IN] + list(earliest.values())

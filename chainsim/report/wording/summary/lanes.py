@@ -1,8 +1,10 @@
-"""The timeline of the short summary: a lane for the service, and one for each fault.
+"""Builds the timeline of a run's short summary, which the terminal and the HTML report draw.
 
-A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
-that repeats has one lane, and so have like faults that begin and end together. The moves to standby
-sites have a lane of their own, because a run doesn't record which fault made a node move.
+A *lane* is one row of the timeline: a name, a strip of cells along the time axis, and a remark such
+as "validator (leader) down, 5 s to 8 s". There is a lane for the network's service, and one for
+each fault. A repeated fault has one lane, and so have like faults that begin and end together.
+Switches to standby sites have their own lane, because a run doesn't record which fault caused a
+switch.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 
 NAME_CELLS: Final = 18
+"""The maximum width of a list of names, in terminal columns."""
 ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
 """The kinds of fault that take a node away for their whole period."""
 
@@ -52,14 +55,14 @@ class Timeline(NamedTuple):
     end: str
     service: Lane
     faults: list[Lane]
-    """The worst first."""
+    """The lanes of the faults, the worst first."""
     standbys: list[Lane]
     short_ends: tuple[str, str]
     """``start`` and ``end`` for a narrow axis: in a run of several real days, only their days."""
 
     def lanes(self, count: int, room: int) -> list[Lane]:
-        """The lanes from top to bottom. The ``count`` worst faults come in the order of their
-        times. A further lane draws the others, and names as many as fit in ``room`` cells."""
+        """Returns the lanes from top to bottom. The ``count`` worst faults get a lane each,
+        earliest first. The rest share one lane, which names as many as fit in ``room`` columns."""
         shown = sorted(self.faults[:count], key=lambda lane: lane.periods[0].from_us)
         if rest := self.faults[count:]:
             periods = [period for lane in rest for period in lane.periods]
@@ -69,13 +72,13 @@ class Timeline(NamedTuple):
         return [self.service, *shown, *self.standbys]
 
     def fault_texts(self, count: int) -> list[str]:
-        """The faults' lanes for an output that draws none; those after ``count`` are counted."""
+        """Returns the lanes of faults and standby sites as text, for outputs that draw none."""
         lanes = self.lanes(count, NAME_CELLS)[1:]
         return [f"{lane.name}: {lane.remark}" for lane in lanes]
 
     def states(self, summary: RunSummary, lane: Lane, cells: int) -> list[str]:
-        """The state of each cell of a lane: one of the service, or "closed", "absent", "impaired"
-        or "blank"."""
+        """Returns the state of each cell in a lane's strip. It is a state of the service, such as
+        "serving", or else "closed", "absent", "impaired" or "blank"."""
         if lane is self.service:
             return list(summary.service.strip(cells)) or ["unknown"] * cells
         return _strip(summary, lane.periods, cells)
@@ -84,7 +87,7 @@ class Timeline(NamedTuple):
 def timeline_of(
     summary: RunSummary, recovery: Recovery, scenario: Scenario | None
 ) -> Timeline | None:
-    """The timeline of a run; None for a calm one."""
+    """Returns a run's timeline; None if no fault had an effect and the network always served."""
     faults = fault_lanes(summary, scenario)
     if not faults and all(period.state == "serving" for period in summary.service.periods):
         return None
@@ -98,10 +101,10 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     """A lane for each fault that had an effect, the worst first."""
     targets, outages = Targets(summary, scenario), summary.service.outages()
     lanes = []
-    for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
-        what = single_spaced(deed)  # The phrase has a gap in the place of its verb.
+    for (nodes, phrase), periods in by_deed(summary, targets, scenario, targets.shown).items():
+        what = single_spaced(phrase)  # ``Targets`` omits "was", which leaves a double space.
         when = _when(summary, periods)
-        if any(_is_left_behind(summary, period) for period in periods):
+        if any(_has_site_switch(summary, period) for period in periods):
             when += " or until a site switch"
         if effects := _after_effects(summary, periods):
             is_alone = all(effect.why is Inability.ALONE for effect in effects)
@@ -112,7 +115,8 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
             when += f"; then {state}"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
-    def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
+    def severity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
+        """Ranks Byzantine faults highest, and then the faults that overlap outages the most."""
         first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
         stopped_us = sum(
             max(0, min(until_us, outage.until_us) - max(from_us, outage.from_us))
@@ -123,7 +127,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         is_absence = first.kind in ABSENCES  # it explains an outage better than a slow link does
         return first.hostile, is_absence and stopped_us > 0, stopped_us, is_absence, length_us
 
-    return sorted(lanes, key=gravity, reverse=True)
+    return sorted(lanes, key=severity, reverse=True)
 
 
 def _end_us(summary: RunSummary) -> int:
@@ -135,19 +139,19 @@ def _moves(summary: RunSummary) -> Sequence[Move]:
     return (summary.highlights and summary.highlights.moves) or ()
 
 
-def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
-    """Whether a node changed its site during a fault, which then stayed with the old site."""
+def _has_site_switch(summary: RunSummary, fault: FaultLine) -> bool:
+    """Whether a node escaped the fault by switching to a site that the fault didn't hit."""
     from_us, until_us = _span(summary, fault)
     nodes = set(fault.nodes).difference(fault.standbys or ())
     return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
 
 
 def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Exclusion]:
-    """The times after a fault in which its validators ran, but did not vote."""
+    """Returns the periods after a fault in which its validators were running, but did not vote."""
     voters, effects = voters_of(summary), []
     for period in periods:
         for effect in voters.after_effects(period.nodes, period.from_us):
-            # A validator needs a moment to return after any fault.
+            # A validator needs a moment to return after any fault, so brief periods don't count.
             since_us = max(effect.from_us, _span(summary, period)[1])
             if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
                 effects.append(effect)
@@ -164,7 +168,8 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     down = _downtime(summary, recovery) if outages else ""
     uptime = summary.measured.get("uptime_ppm")
     share = f"uptime {uptime or 'unknown'}"
-    # Uptime leaves out closed hours, and added time in service. It is then no share of the strip.
+    # Uptime leaves out closed hours, and service in time that was added to the run. It is then no
+    # share of the whole axis, so the text says what it is a share of.
     if (service.hours and outages) or (uptime and service.lengthened_from_us):
         share += f" of {long_duration(service.window_us(*UP_STATES))}"
         share += " open" if service.hours else ""
@@ -175,7 +180,7 @@ def _downtime(summary: RunSummary, recovery: Recovery) -> str:
     """The length of all outages, their part within the opening hours, and the longest one."""
     outages = interruptions(summary)
     words = f"down for {outage_length(summary, recovery)}"
-    open_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
+    open_us = sum(summary.service.counted_us(outage.from_us, outage.until_us) for outage in outages)
     if open_us < sum(outage.length_us for outage in outages):
         words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
     longest = max(outages, key=lambda outage: outage.length_us)
@@ -219,17 +224,18 @@ def _day(summary: RunSummary, at_us: int) -> str:
 
 
 def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
+    """Says when a lane's fault was active, such as "5 s to 8 s"; over two periods are counted."""
     if len(periods) == 2:  # one may lie inside the other
         return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
     from_us = periods[0].from_us
     until_us = max(_span(summary, period)[1] for period in periods)
     start = clock_time(summary, from_us)
-    if any(it.until_us is None and it.kind not in EVENTS for it in periods):
+    if any(period.until_us is None and period.kind not in EVENTS for period in periods):
         words = f"{start} to the end"
     elif summary.clock.rounded(from_us) == summary.clock.rounded(until_us):
         words = f"at {start}"
-    elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
-        # These are the times of a cheat's acts; its fault may have begun earlier.
+    elif not periods[1:] and any(acts.last_us == until_us for acts in periods[0].deeds or ()):
+        # These are the times of a Byzantine validator's acts; its fault may have begun earlier.
         words = f"first at {start}, last at {clock_time(summary, until_us, from_us)}"
     else:
         words = f"{start} to {clock_time(summary, until_us, from_us)}"
@@ -237,7 +243,8 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
 
 
 def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
-    """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
+    """Returns the state of each cell of a fault's lane. Every period takes at least one cell, and
+    "absent" overwrites "impaired"."""
     length_us = max(_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
     spans = [(*_span(summary, period), period.kind in ABSENCES) for period in periods]

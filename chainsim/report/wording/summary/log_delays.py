@@ -1,4 +1,7 @@
-"""Describes the payment delays in a replayed payment log, for the run summary."""
+"""Describes the delays in a replayed payment log, for a run's summary.
+
+A payment log is a table of payments that a scenario sends to the ledger; each *row* is one payment.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +10,13 @@ from chainsim.support.text.quantities import long_duration, plural
 
 
 def delay_lines(log: LogDelays, limit: int) -> list[str]:
-    """Yields a payment log's counts, then up to ``limit`` unsettled and most delayed rows each."""
+    """Returns a line of counts, then a line for each of up to ``limit`` unsettled payments and up
+    to ``limit`` of the most delayed ones."""
     head = f"{log.settled:,} of {plural(log.rows, 'row')} settled"
     if log.settled:
         head += f", {log.delayed:,} delayed by over a minute"
     lines = [head]
-    # The other rows took at most a minute, which the count doesn't call a delay either.
+    # ``longest`` may also have payments that took at most a minute, which don't count as delayed.
     delayed = log.longest[: log.delayed]
     for row in (*log.unsettled[:limit], *delayed[:limit]):
         delay = row.clock_delay_us

@@ -1,6 +1,8 @@
-"""The tables of business events, settlements, liquidity and credit, and of what faults changed.
+"""Builds the tables on money for the long forms of a run's summary, in the terminal and in HTML.
 
-Each takes the ``names`` under which parties appear, and the ``limit`` on its rows.
+They show business events, settlements, liquidity, credit, and what the faults changed. ``names``
+gives the parties' display names, and ``limit`` is the maximum number of rows. A heading that begins
+with ">" marks a column of numbers or times, and ``page_only`` columns appear only in HTML.
 """
 
 from __future__ import annotations
@@ -30,17 +32,19 @@ STYLES: Final[dict[str, Style]] = {
     "late": "warning",
 }
 HEADING_CELLS: Final = 9
+"""The width at which the headings of an auction's numbers wrap."""
 EXPORT: Final = "chainsim export --format csv lists all"
+"""The hint below a table that leaves rows out."""
 _ANSWERS: Final = {True: Cell("✓ yes", "good"), False: Cell("✗ no", "bad"), None: Cell("○ unknown")}
 
 
 def scoped(title: str, summary: RunSummary) -> str:
-    """The title of a table of money, which after a fork covers only one branch."""
+    """Returns a table's title; after a fork, it names the one branch that the table covers."""
     return f"{title} {scope(summary.fork)}" if summary.fork else title
 
 
 def objective_table(summary: RunSummary, recovery: Recovery) -> Table:
-    """The two recovery objectives, unless a brief outage obviously met them."""
+    """Shows whether the run met the two PFMI recovery objectives; empty if it obviously did."""
     objectives = recovery.objectives if summary.has_assets and not recovery.is_routine else ()
     rows = [(goal.name, _ANSWERS[goal.is_met], goal.remark) for goal in objectives]
     note = (
@@ -53,13 +57,13 @@ def objective_table(summary: RunSummary, recovery: Recovery) -> Table:
 
 
 def event_table(summary: RunSummary, names: Names) -> Table:
-    """Licences, seats, rulings, refusals and moves, in the order of their times."""
+    """Lists events such as licence changes, freezes and refusals, earliest first."""
     title = scoped("Business events", summary)
     return Table(title, (">when", "event", "details"), event_rows(summary, names))
 
 
 def auction_table(summary: RunSummary) -> Table:
-    """A row for each auction, if there are too many to list the bids of all."""
+    """Has a row for each auction if there are too many to list all their bids; otherwise empty."""
     headings, *rows = auction_overview(summary.settlement.auctions) or [[]]
     # A column of numbers never wraps, so long headings would squeeze the other columns.
     numbers = [">" + fill(name, HEADING_CELLS, break_on_hyphens=False) for name in headings[3:]]
@@ -67,7 +71,8 @@ def auction_table(summary: RunSummary) -> Table:
 
 
 def subject_table(summary: RunSummary) -> Table:
-    """The totals of the settlements by subject and outcome. A trade counts once, with its cash."""
+    """Totals the settlements by subject (such as one coupon) and outcome. A trade counts once, with
+    the value of its cash leg."""
     owed, rows = summary.money.details, []
     for total in owed.totals:
         amounts = "\n".join(row_wording.amounts(owed, total))
@@ -80,7 +85,8 @@ def subject_table(summary: RunSummary) -> Table:
 
 
 def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
-    """The largest settlements that failed, were late or were delayed; as many of each outcome."""
+    """Lists the largest failed, late or delayed settlements. The outcomes share ``limit``
+    evenly."""
     owed, clock = summary.money.details, summary.clock
     by_outcome = [list(group) for _, group in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for group in by_outcome for row in group[: limit // len(by_outcome)]]
@@ -88,7 +94,8 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
     rows: list[Sequence[Cell | str]] = []
     for row in shown:
         lines = [row_wording.result(row, owed.day_us)]
-        # Only a block expires a payment, so on an idle chain no other line shows when it failed.
+        # A payment expires only in a block, which an idle chain may make much later. So the
+        # deadline is shown.
         if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
             lines.append(f"due {clock.at(row.due_us)}")
         cause = row_wording.attribution(row)
@@ -111,7 +118,8 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
 
 
 def _times(row: Obligation, clock: Clock) -> Iterator[str]:
-    """Yield when a settlement was due, was planned and ended, with a line each for day and time."""
+    """Yields three cells: when a settlement was due, was planned and ended. Each has the day above
+    the time."""
     day, time = row.due_date, ""
     if row.due_us is not None:
         # A deadline at midnight belongs to the day that it ends.

@@ -1,4 +1,9 @@
-"""The tables of nodes, faults, service and light observers, and the comparison without faults."""
+"""Builds the tables on the network for the long forms of a run's summary, in terminal and HTML.
+
+They show the nodes, the faults, the service, the light observers (``watchers``, which verify proofs
+and keep no ledger), and a comparison with the same run without faults. A heading that begins with
+">" marks a column of numbers. A ``Cell`` may also have the path of its number in ``summary.json``.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +32,7 @@ def node_table(summary: RunSummary, group: Literal["nodes", "observers"]) -> Tab
             is_known = node.up or node.standing
             row.append(Cell(str(value), "", f"{group}.{index}.{name}", value) if is_known else "")
         rows.append([*row, _state(summary, node)])
+    # ``say`` translates PBFT's terms, such as "view", into those of the run's protocol.
     columns = ("node", "name", *places, ">height", known(summary.protocol).say(">view"), "state")
     title = "Validators" if group == "nodes" else "Observers"
     return Table(title, columns, rows, page_only=["name"])
@@ -49,12 +55,13 @@ def _state(summary: RunSummary, node: NodeLine) -> Cell:
 
 
 def _main_state(summary: RunSummary, node: NodeLine) -> Cell:
-    """The first state that applies. After a fork, or without a trace, heights say nothing."""
+    """Returns the first state that applies. A fork and a missing trace come first, because heights
+    then don't show whether a node has caught up."""
     if branch := side(summary, node):
         return Cell(f"✗ {branch}", "warning")
     if node.untraced:
         return Cell("○ unknown: no trace", "dim")
-    if node.standing:
+    if node.standing:  # a deployed node that is "stopped" or "not admitted"
         return Cell(f"○ {node.standing}", "dim")
     if not node.up:
         return Cell("✗ down", "bad")
@@ -100,12 +107,13 @@ def outage_table(summary: RunSummary, limit: int) -> Table:
 
 
 def service_table(summary: RunSummary, limit: int) -> Table:
-    """The time in each state of the service, and the clients' own downtime; none if all served."""
+    """Shows the time that the network spent in each state of service, and the clients' own
+    downtime. It is empty if the network and all clients were always up."""
     service, rows = summary.service, list[tuple[str, str]]()
     if service.periods[1:] or service.outages() or service.unknown_us:
         totals = (f"{LABELS[state]} {seconds(us)}" for state, us in service.totals_us().items())
-        whole = seconds(service.counted_us(0, service.length_us))
-        rows.append((f"of {whole} open" if service.hours else f"of {whole}", " · ".join(totals)))
+        total = seconds(service.counted_us(0, service.length_us))
+        rows.append((f"of {total} open" if service.hours else f"of {total}", " · ".join(totals)))
     if service.clients:  # the longest absences come first
         rows.append(("clients", "\n".join(map(str, service.clients[:limit]))))
     return Table("Service", ("", ""), rows, left_out(len(service.clients) - limit))
@@ -115,22 +123,26 @@ def baseline_table(summary: RunSummary) -> Table:
     """The run's figures, those of the same run without faults, and their ratios."""
     rows: list[list[Cell | str]] = []
     if baseline := summary.beside:
+        # The figures of the run with faults ("disturbed") and of the one without.
         paces = {"disturbed": baseline.disturbed, "undisturbed": baseline.undisturbed}
 
         def both(field: str, text: Callable[[Any], str]) -> list[Cell]:
+            """Returns a cell with this field for each of the two runs."""
             values = {name: getattr(pace, field) for name, pace in paces.items()}
             return [Cell(text(v), "", f"beside.{name}.{field}", v) for name, v in values.items()]
 
         rates = both("throughput_per_hour", per_second)
         rows.append(["throughput", *rates, summary.throughput_remark])
         for name in ("p50", "p99", "max"):
-            one, other = (getattr(pace.finality_us, name) for pace in paces.values())
+            disturbed_us, baseline_us = (getattr(pace.finality_us, name) for pace in paces.values())
             times = []
             for run, pace in paces.items():
                 time_us = getattr(pace.finality_us, name)
                 path = "" if time_us is None else f"beside.{run}.finality_us.{name}"
                 times.append(Cell(pace.finality(name), "", path, time_us))
-            rows.append([METRICS[f"finality_{name}"].label, *times, percent(one, other)])
+            rows.append(
+                [METRICS[f"finality_{name}"].label, *times, percent(disturbed_us, baseline_us)]
+            )
         finals = []
         for run, pace in paces.items():
             share = f"{pace.final:,} of {pace.offered or pace.submitted:,}"

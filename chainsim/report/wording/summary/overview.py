@@ -1,4 +1,7 @@
-"""Assembles the short summary of a run. No other module tells a run as a whole."""
+"""Assembles the short summary of a run, with which the terminal and the HTML report both begin.
+
+``overview_of`` collects all its texts in an ``Overview``, so that those outputs only lay them out.
+"""
 
 from __future__ import annotations
 
@@ -24,15 +27,17 @@ from scenarios.schema import Scenario
 
 
 class Overview(NamedTuple):
-    """The parts of the short summary, in their order. Rows come the worst first, and a medium that
-    has no room for all of them counts the rest."""
+    """The parts of the short summary, from top to bottom. Rows are sorted worst first, so that an
+    output with too little room can show the first ones and count the rest."""
 
     setting: str
+    """A line with the network's size and protocol, the run's length and the seed."""
     opening: str
+    """One or two sentences on the most important thing that happened."""
     timeline: Timeline | None
-    """None for a calm run."""
+    """None if no fault had an effect and the network always served."""
     steps: list[Row]
-    """The steps that ended unexpectedly, and the missed limits."""
+    """The scenario's steps that ended unexpectedly, and its unmet expectations."""
     figures: list[Row]
     findings: list[Row]
     """The failed checks."""
@@ -40,14 +45,14 @@ class Overview(NamedTuple):
     details: list[Row]
     """The rows that only the longer forms add."""
     story: Story
-    """The facts behind the opening, among them the account of any fork."""
+    """The facts from which the opening was written, including the texts on any fork."""
 
 
 def overview_of(
     summary: RunSummary, scenario: Scenario | None = None, names: Names | None = None
 ) -> Overview:
-    """The overview of a fresh or stored run. The ``scenario`` names the parties, unless ``names``
-    does; without either, only validators have names."""
+    """Returns the overview of a run. The parties' names come from ``names``, or else from the
+    ``scenario``; without either, only validators have names."""
     names = names or names_of(summary, scenario)
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, names)
     phrases = opening(labelled, story, names)
@@ -68,14 +73,13 @@ def overview_of(
 
 
 def _distinct(rows: list[Row]) -> list[Row]:
-    """The rows that have a text. Two facts that read alike, such as the notes on two periods of
-    a fault, share a line."""
+    """Drops empty and duplicate rows, such as the same note on two periods of a fault."""
     return [row for row in dict.fromkeys(rows) if row.text]
 
 
 def _setting(summary: RunSummary) -> str:
     """Names the network, the measured time and the seed."""
-    # The table of business events tells who joined or left later.
+    # The size is that of the first validator set. The table of business events has later changes.
     founders = [node for node in summary.nodes if not node.terms or node.terms[0].from_height <= 1]
     size = plural(len(founders), "validator")
     protocol = summary.protocol.upper() if summary.protocol in PROTOCOLS else summary.protocol

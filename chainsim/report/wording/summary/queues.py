@@ -1,4 +1,4 @@
-"""The summary's rows on queued payments and matched trades."""
+"""Builds the summary's rows on the payments and matched trades that queued on the ledger."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from scenarios.values.units import PPM
 
 
 def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:
-    """Yields summary rows on queued payments and trades: outcomes, waiting time, and liquidity."""
+    """Yields ``(label, text)`` rows on the outcomes, the waiting times and the liquidity used.
+    ``gap`` separates the figures in a row, and ``decimals`` has each currency's decimal places."""
     for label, line in (("queued payments", queues.payments), ("matched trades", queues.trades)):
         arrived = line.entered + (line.refused or 0)
         if not arrived:
@@ -28,7 +29,7 @@ def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[s
                 "longest": line.queued_max_us,
             }
             yield "time queued", gap.join(f"{name} {seconds(us)}" for name, us in times.items())
-    for currency, it in queues.liquidity.items():
-        used, settled = (amount(n, currency, decimals=decimals) for n in (it.used, it.settled))
-        share = ppm_percent(PPM * it.used // it.settled)
+    for currency, cash in queues.liquidity.items():
+        used, settled = (amount(n, currency, decimals=decimals) for n in (cash.used, cash.settled))
+        share = ppm_percent(PPM * cash.used // cash.settled)
         yield "queue liquidity", f"{used} to settle {settled} of queued payments ({share})"

@@ -1,4 +1,7 @@
-"""The rows of the short summary: unexpected steps and missed limits, and the figures.
+"""Builds the labelled rows of a run's short summary: unexpected results, figures and warnings.
+
+The rows follow the summary's *opening* sentences and its timeline. A *concern* is a reason to warn
+about a run, and an *order* is an authority's command, such as a freeze.
 
 This module and ``validator_rows`` make rows with these labels:
 
@@ -75,7 +78,6 @@ from chainsim.support.text.holder_limits import figure as limit_figure
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
-from chainsim.support.text.scales import spoken
 from chainsim.trace.inability import Inability
 from consensus.declaring.lookup import known
 from nodes.ledger.values.codes import OK
@@ -87,9 +89,10 @@ GAP: Final = " · "
 PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
 """The labels of these figures in a row that is itself labelled "finality"."""
 NOTABLE_ENTRY_US: Final = 1_000_000
-"""A client that only passes a dead node, after a time-out that had another cause, loses less."""
+"""The least delay from failed entry nodes (through which a client sends) that is reported. A client
+that only skips a dead node, after a time-out with another cause, loses less."""
 NAME_CELLS: Final = 24
-"""The room for the names of the nodes in one state."""
+"""The maximum width of a list of nodes, in terminal columns."""
 SHOWN_ELSEWHERE: Final = (
     "outage",
     "short-outages",
@@ -103,12 +106,12 @@ SHOWN_ELSEWHERE: Final = (
     "untested-faults",
     "liveness-not-judged",
 )
-"""The concerns that the timeline, the table of steps or rows of their own show."""
+"""The concerns that get no ``warning`` row, because the timeline or other rows show them."""
 
 
 def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
-    """The first step of each root cause, the missed limits, and then the steps that depend on
-    others."""
+    """Yields rows on what ended unexpectedly: the first failed step of each root cause, then the
+    unmet expectations, and last the steps that failed only because an earlier one did."""
     if summary.ended == "interrupted":
         return
     roots, dependent = list[Row](), list[Row]()
@@ -128,9 +131,12 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
 def figures(
     summary: RunSummary, scenario: Scenario | None, told: Container[str], causes: Sequence[str]
 ) -> Iterator[Row]:
-    """Any steady load and the three rows that every run has, then costs, causes, warnings and
-    notes. Some have no text. ``told`` has the topics of the opening, which no warning repeats, and
-    ``causes`` explain the losses that it doesn't."""
+    """Yields the figures, losses, causes, warnings and notes, in their order on the screen. The
+    caller drops rows with an empty text.
+
+    ``told`` has the topics that the opening already reports, which no warning repeats. ``causes``
+    has the texts on the losses that the opening doesn't explain.
+    """
     yield from load_rows(summary)
     yield Row("blocks", _blocks(summary), Topic.PERFORMANCE)
     yield Row("finality", _finality(summary), Topic.PERFORMANCE)
@@ -142,14 +148,14 @@ def figures(
     yield from _losses(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
-    # What a pass leaves out comes next, because no other part of the summary shows it.
+    # What a passing run did not test comes next, because no other part of the summary shows it.
     yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
     yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
     yield from _untested(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, Topic.WARNING, "warning")
-    # No figure shows that an amount went astray, so this warning comes before the delays.
+    # No figure shows that value went to an investor's former account, so this warning comes early.
     for line in summary.expectations:
         for remark in line.warnings:
             if remark.kind == "old-account":
@@ -157,7 +163,8 @@ def figures(
     if "overnight" not in told:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
         yield Row("overnight", owed, Topic.LOSS, "warning")
-    delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
+    delayed = (setback for setback in summary.money.setbacks or () if setback.result == "delayed")
+    delays_us = [setback.longest_us for setback in delayed]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
     yield from validator_rows.outage_rows(summary, scenario)
@@ -177,7 +184,7 @@ def figures(
         yield Row("warning", text, Topic.WARNING, "warning")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
-    # A refusal shows that a rule worked, so it must displace no warning and no proof of cheating.
+    # A refusal only shows that a rule worked, so it comes after warnings and proofs of cheating.
     yield from _limit_refusals(summary)
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
@@ -205,19 +212,22 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
                 text = load_text(load, summary.measured, partial(moment, summary))
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
-            # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
+            # On a full screen, the topic decides whether this row is dropped in favour of losses.
             topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
             yield Row("load", text, topic, "warning" if is_behind else "")
 
 
 def _unplanned(summary: RunSummary) -> str:
+    """Names the coupons and redemptions that fell due only because ``--fault`` lengthened the
+    run."""
     payments = (summary.highlights or Highlights()).unplanned or ()
     named = [f"the {due.kind} of {due.series} on {due.due_date}" for due in payments]
     return f"{listed(first_few(named))} fell due in the added time" if named else ""
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
-    """One row for the faults that met no request, and one for the limits that so show nothing."""
+    """Yields a row on the faults that met no request, and one on the limits that no fault
+    tested."""
     if faults := untested_faults(summary):
         named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
         yield Row("untested", f"{listed(named)} {UNTESTED}", Topic.WARNING, "warning")
@@ -242,24 +252,25 @@ class _LostTime(NamedTuple):
     entry_us: int
     """The notable time that failed entry nodes cost, rounded as it is shown."""
     entry_nodes: tuple[tuple[str, str], ...]
+    """Each failed entry node, with the way in which it failed."""
 
 
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
     """The time that parties lost while the network served the others, the longest first."""
     service = summary.service
-    by_entry = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
+    slowed = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
     alike: dict[_LostTime, list[str]] = {}
     idle = {fault.index for fault in idle_faults(summary)}
     for client in service.clients:
-        # A fault that touched no message has a warning instead of a lane, and cost no time.
+        # A fault that touched no message cost no time, and is reported as untested.
         absences = client.absences or ()
-        felt = [it for it in absences if not (it.began_by and it.began_by.fault in idle)]
+        felt = [gap for gap in absences if not (gap.began_by and gap.began_by.fault in idle)]
         if absences and not felt:
             continue
         lost_us = service.lost_alone(felt).within(0, service.length_us)
-        if lost_us < MIN_DELAY_US and client not in by_entry:
+        if lost_us < MIN_DELAY_US and client not in slowed:
             continue
-        entry_us = (client.entry_us or 0) if client in by_entry else 0
+        entry_us = (client.entry_us or 0) if client in slowed else 0
         lost = _LostTime(
             length_us=lost_us or entry_us,
             was_served=not lost_us,
@@ -272,7 +283,7 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         words = long_duration(lost.length_us)
         if lost.has_outage:
             words += " while others had service"
-        if lost.entry_us:  # no lane shows why
+        if lost.entry_us:  # the timeline doesn't show this cause
             words += f"; {entry_failure(dict(lost.entry_nodes))}"
             if lost.entry_us < long_rounded_us(lost.length_us):
                 words += f" for {long_duration(lost.entry_us)}"
@@ -281,12 +292,14 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
 
 
 def _losses(summary: RunSummary) -> Iterator[Row]:
+    """Yields rows on the value that escaped an order, failed, was late, is open or is stranded."""
     money = summary.money
     if escaped := wording.escaped_value(money):
         yield Row("escaped", on_branch(summary, escaped), Topic.LOSS, "warning")
     columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
-    if not any(it.caused("failed") for it in money.totals):  # what the faults cost comes first
-        columns.sort(key=lambda it: it != "late" or not money.has_harm_by_faults)
+    # If the faults caused only lateness, that row comes first.
+    if not any(line.caused("failed") for line in money.totals):
+        columns.sort(key=lambda column: column != "late" or not money.has_harm_by_faults)
     for column in columns:
         if count := money.count(column):
             worth = wording.values(money, column, wording.MAX_ASSETS)
@@ -301,18 +314,16 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
         yield Row("extra", wording.extra(money), Topic.LOSS, "warning")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
-            decimals = money.details.decimals
-            amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
-            text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
+            text = on_branch(summary, f"{holdings(firm.holdings, summary)} at {firm.custodian}")
             yield Row("stranded", text, Topic.LOSS, "warning")
 
 
 def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
-    """The first refusal or lapse at each limit on holders, with the limit as it stood then."""
+    """Yields a row for each limit on a series' holders, on the first purchase that it refused or
+    that lapsed at it. The row gives the limit's value at that time."""
     by_limit: dict[object, list[Act]] = {}
-    for act in sorted(
-        (summary.highlights or Highlights()).all_acts, key=lambda it: it.first_us or 0
-    ):
+    acts = (summary.highlights or Highlights()).all_acts
+    for act in sorted(acts, key=lambda act: act.first_us or 0):
         if act.detail and act.kind != "ruling":
             by_limit.setdefault((act.series, act.code), []).append(act)
     for first, *others in by_limit.values():
@@ -332,8 +343,8 @@ def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
 
 
 def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
-    """The end of a row that says when its settlements were planned or, without a plan, were due.
-    It is empty if the summary doesn't list them all."""
+    """Returns a row's ending, such as "; planned for 10:00" or, without a plan, "; due on …". It is
+    empty unless the summary lists every settlement of the column."""
     rows = [row for row in summary.money.details.worst if COLUMN_OF.get(row.outcome) == column]
     if len(rows) != summary.money.count(column):
         return ""
@@ -382,8 +393,8 @@ def _finality(summary: RunSummary) -> str:
         if figure.metric.row == "finality" and figure.name not in repeated
     )
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
-    # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
-    # absent client, the same figure includes the wait for that, which finality leaves out.
+    # Delays add up along a chain of steps, so a wait can outlast the outage; the row explains that.
+    # It can't if a client was down: ``wait`` then includes that downtime, but finality doesn't.
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
@@ -392,12 +403,13 @@ def _finality(summary: RunSummary) -> str:
 
 def _blocks(summary: RunSummary) -> str:
     work = summary.transactions
-    # The blocks may also hold probes, which are no user's transactions.
+    # Blocks may also hold probes (empty test transactions), hence "user transaction".
     final = plural(work.final, "user transaction")
     if (due := max(work.offered, work.submitted)) > work.final:
         final = f"{work.final:,} of {plural(due, 'user transaction')} final"
     # A rate means little for business that follows a calendar or a list of steps.
-    is_planned = summary.clock.is_real or any(it.subject == "verb" for it in summary.expectations)
+    has_verbs = any(line.subject == "verb" for line in summary.expectations)
+    is_planned = summary.clock.is_real or has_verbs
     figures = summary.measured
     if not is_planned and LOAD_THROUGHPUT not in figures and (rate := figures.get("final_rate")):
         final += f" at {rate}"
@@ -409,6 +421,7 @@ def _blocks(summary: RunSummary) -> str:
 
 
 def _settled(summary: RunSummary) -> str:
+    """Returns the row that counts the settlements, such as "9 of 10 settled, 1 late; …"."""
     money = summary.money
     if not money.totals:
         return ""
@@ -429,7 +442,7 @@ def _settled(summary: RunSummary) -> str:
     if refunds:
         words += f"; {plural(refunds, 'refund')} came late"
     if timing and undated:
-        # What has not settled may have had a deadline, or waited for longer.
+        # Unsettled ones may have had a deadline or a longer delay, so they rule out the short form.
         is_all = undated == money.count("due")
         words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
         if timing.longest_delay_us is not None:
@@ -440,8 +453,8 @@ def _settled(summary: RunSummary) -> str:
 
 def _refused(summary: RunSummary) -> str:
     """Counts the refused transactions. They are called steps if the scenario expects them all."""
-    verbs = (it for it in summary.expectations if it.subject == "verb" and it.applicable)
-    expected = sum(it.is_met and it.asked and it.got != OK for it in verbs)
+    verbs = (line for line in summary.expectations if line.subject == "verb" and line.applicable)
+    expected = sum(line.is_met and line.asked and line.got != OK for line in verbs)
     words = [f"{plural(expected, 'step')}, as expected"] if expected else []
     if summary.transactions.failed > expected:
         count = plural(summary.transactions.failed, "transaction")
@@ -455,9 +468,12 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
     voters = voters_of(summary)
     absent = voters.out_at(NEVER_US) | dict.fromkeys(voters.alone, Inability.ALONE)
     for node in nodes:
-        # A fork's drawing has the sides.
+        # After a fork, a lower height is no lag, and the fork's drawing shows each node's branch.
         is_behind = node.lag(summary.nodes) > 0 and not side(summary, node)
-        state = "down" if not node.up else "behind" if is_behind else ""
+        # Of the states that apply, the last one assigned wins.
+        state = "behind" if is_behind else ""
+        if not node.up:
+            state = "down"
         if node.up and absent.get(node.id, Inability.DOWN) is not Inability.DOWN:
             state = absent[node.id].words
         if node.up and summary.is_muted(node):
@@ -472,13 +488,14 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
 
 
 def verb_warnings(summary: RunSummary) -> list[str]:
-    """The warnings among the verbs' remarks; what moves left behind comes first."""
+    """Returns the warnings on the scenario's verbs (actions such as ``pay``). Those on holdings
+    that an investor left behind when changing custodian come first."""
     left_behind, others = [], []
     for line in summary.expectations:
         for remark in line.warnings:
             if remark.kind == "left-behind":
                 left_behind.append(f"{line.name}: {remark.text}")
-            # The row of an unexpected step has its remarks, and an old account has an earlier row.
+            # An unexpected step's own row has its remarks, and ``figures`` reports old accounts.
             elif not line.step and remark.kind != "old-account":
                 others.append(f"{line.name}: {remark.text}")
     return left_behind + others

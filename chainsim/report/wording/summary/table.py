@@ -1,4 +1,5 @@
-"""The rows and tables that the terminal and the pages both show."""
+"""The types of the rows and tables in a run's summary, which the terminal and HTML pages lay
+out."""
 
 from __future__ import annotations
 
@@ -21,9 +22,10 @@ class Topic(Enum):
     PERFORMANCE = auto()
     LOSS = auto()
     REFUSAL = auto()
-    """A refusal at a limit on holders."""
+    """A purchase that the ledger refused because of a limit on a series' holders."""
     CAUSE = auto()
     DIVERGENCE = auto()
+    """A validator that miscalculated the ledger's state."""
     WARNING = auto()
     NOTE = auto()
     ROUTINE = auto()
@@ -44,11 +46,11 @@ NOUNS: Final = {
     Topic.NOTE: "note",
     Topic.ROUTINE: "note",
 }
-"""The noun by which a short summary counts the rows that it leaves out."""
+"""The noun for each topic, with which a short summary counts the rows that it has no room for."""
 
 
 class Row(NamedTuple):
-    """A labelled fact."""
+    """One line of a summary: a short label, such as ``finality``, and the text beside it."""
 
     label: str
     text: str
@@ -57,7 +59,8 @@ class Row(NamedTuple):
 
 
 class Cell(NamedTuple):
-    """A cell with a style, or with a number that ``summary.json`` has at the dotted ``path``."""
+    """A table cell with a style. If it shows a number from ``summary.json``, ``value`` is that
+    number, and ``path`` is its dotted path in the file."""
 
     text: str
     style: Style = ""
@@ -70,18 +73,19 @@ class Table(NamedTuple):
 
     title: str
     columns: Sequence[str]
-    """The headings. One that begins with ">" is that of a column of numbers or times."""
+    """The headings. A leading ">" marks a column of numbers or times."""
     rows: Sequence[Sequence[Cell | str]]
     note: str = ""
     """A line below the table, such as the number of the rows that it leaves out."""
     page_only: Sequence[str] = ()
-    """The columns for which a terminal has no room."""
+    """The headings of the columns that only HTML pages show, since a terminal has no room."""
     times_us: Sequence[int] = ()
-    """For each row, the moment that a page offers to show in its diagram."""
+    """For each row, the time at which an HTML page offers to open its diagram of the run."""
 
 
 def left_out(count: int, remedy: str = "") -> str:
-    """The note of a table that lacks ``count`` rows; empty if it is complete."""
+    """Returns the note for a table that omits ``count`` rows; empty if it is complete. ``remedy``
+    tells the reader how to see them."""
     if count <= 0:
         return ""
     return f"and {count:,} more; {remedy}" if remedy else f"and {count:,} more"

@@ -1,1 +1,1 @@
-"""Words the settings of a scenario, and the verdict on a change to them."""
+"""Describes a scenario's settings, and whether a change to them helped, for comparisons of runs."""

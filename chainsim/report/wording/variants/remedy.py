@@ -1,4 +1,8 @@
-"""Words the verdict on a change of settings, and the losses under one setting."""
+"""Says whether a change of a scenario's settings reduced the harm that its faults do.
+
+A ``Judgement`` compares the runs before and after the change. Each ``Shift`` in it is one figure
+that rose or fell, and becomes a clause such as "the late value fell from 5.00 EUR to 2.00 EUR".
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ from chainsim.support.text.quantities import long_duration, seconds
 ShowAmount = Callable[[int, str], str]
 """Formats minor units of an asset."""
 MAX_SHIFTS: Final = 3
-"""The number of falls, and of rises, that get a sentence."""
+"""The maximum number of improved figures that get a clause, and likewise of worsened ones."""
 ALL_REPAID: Final = "no credit stays overnight"
 NOUNS: Final[dict[Figure, str]] = {
     "value_unsettled": "unsettled value",
@@ -39,13 +43,14 @@ _HEADLINES: Final[dict[Verdict, str]] = {
 
 
 def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change") -> list[str]:
-    """The verdict on ``subject``, and then its reasons. ``prose.sentences`` joins them."""
+    """Returns the verdict on ``subject`` and then its reasons, for ``prose.sentences`` to join."""
     words = [_HEADLINES[judgement.verdict].format(subject)]
     if not judgement.assets:
         return [*words, "the harm of at least one run is unknown"]
     if judgement.verdict == "unknown" and not judgement.is_final:
         words.append("some settlements were still open at the end, or have unknown amounts")
-    sides = list(map(_telling, (judgement.improved, judgement.worsened, judgement.offset)))
+    # ``offset`` has the changes in late value that an opposite change in unsettled value cancels.
+    sides = list(map(_non_redundant, (judgement.improved, judgement.worsened, judgement.offset)))
     shifts = [shift for side in sides for shift in side]
     shown = []
     for side in sides:
@@ -67,8 +72,8 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     return words
 
 
-def _telling(side: Sequence[Shift]) -> list[Shift]:
-    """Leave out each figure of urgent payments that only moves with its total."""
+def _non_redundant(side: Sequence[Shift]) -> list[Shift]:
+    """Drops a shift for urgent payments if the same figure for all payments is in the list."""
     totals = {(shift.figure, shift.asset) for shift in side if not shift.is_urgent}
     return [
         shift for shift in side if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
@@ -94,13 +99,14 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
 
 
 def _delay(us: int) -> str:
-    """Like ``long_duration``, but a fall from 5 min to 181 s would look like a rise."""
-    minutes = (us + 500_000) // 60_000_000
+    """Formats a delay. Below 5 min it is exact, since ``long_duration`` would give seconds, and a
+    fall from "5 min" to "181 s" looks like a rise."""
+    minutes = (us + 500_000) // 60_000_000  # whole minutes, after rounding to the second
     return exact_delay(us) if minutes < 5 else long_duration(us)
 
 
 def exact_delay(us: int) -> str:
-    """A delay to the second, ``1 h 2 min 5 s``, which hides no difference that counts."""
+    """Formats a delay to the nearest second, such as ``1 h 2 min 5 s``."""
     minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
     if not minutes:
         return seconds(us)
@@ -117,7 +123,7 @@ def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _del
     """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
     if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
     words = []
-    for part in unblocked(harm):
+    for part in unblocked(harm):  # each asset's harm, less what an authority's order blocked
         for value, state in (
             (part.value_unsettled, "unsettled"),
             (part.value_settled_late, "late"),

@@ -1,4 +1,9 @@
-"""Puts the tables and arrays that a setting can have as its value into words."""
+"""Describes the value of a scenario's setting in words, even if it is a TOML table or array.
+
+Reports that compare runs use it to label each value of the setting that they vary. For example,
+``{city = "west", after = "5m"}`` becomes "a standby site in West after 5 min". A setting is named
+by its ``path``, such as ``validators[0].standby``.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,9 @@ class ValueWords:
         self._is_exact: Final = is_exact
 
     def of(self, path: str, value: object, rivals: Sequence[object] = ()) -> str:
-        """The value of the setting at ``path``. An array of tables could fill a page, so it is
-        described by what tells it from its ``rivals``, the other values of that setting."""
+        """Describes the value of the setting at ``path``. ``rivals`` are the other values that it
+        is compared with. An array of tables could fill a page, so only its differences from them
+        are described."""
         if isinstance(value, dict):
             return self._table(path, value)
         if isinstance(value, list):
@@ -77,7 +83,9 @@ class ValueWords:
 
     def _array(self, path: str, items: list[Any], rivals: Sequence[object]) -> str:
         if items and all(isinstance(item, dict) for item in items):
-            return self._entries(path, items, [own for own in rivals if isinstance(own, list)])
+            return self._entries(
+                path, items, [rival for rival in rivals if isinstance(rival, list)]
+            )
         words = [self.of(f"{path}[{index}]", item) for index, item in enumerate(items)]
         words = abridged(words, MAX_ITEMS)
         if field_of(path) == "via":  # a client tries them in this order
@@ -85,6 +93,7 @@ class ValueWords:
         return listed(words) or "none"
 
     def _entries(self, path: str, entries: list[Raw], rivals: Sequence[list[Any]]) -> str:
+        """Counts the tables of an array, and describes those that some rival array lacks."""
         singular, several = "entry", "entries"
         if name := entry_noun(field_of(path)):
             singular, several = name, field_of(path)
@@ -92,23 +101,24 @@ class ValueWords:
         special = []
         for entry in entries:
             if not rivals or any(entry not in rival for rival in rivals):
-                special.append(self._table(f"{path}[0]", _own_fields(entry, rivals)))
+                special.append(self._table(f"{path}[0]", _differing_fields(entry, rivals)))
         return f"{count} ({'; '.join(first_few(special))})" if special else count
 
 
-def _own_fields(entry: Raw, rivals: Sequence[list[Any]]) -> Raw:
-    """An entry without the fields that it has in every rival array too."""
-    twins = []
+def _differing_fields(entry: Raw, rivals: Sequence[list[Any]]) -> Raw:
+    """Returns an entry without the fields that are equal in its counterparts, the entries of the
+    rival arrays with the same kind and id. Without one for each rival, it keeps all fields."""
+    counterparts = []
     for rival in rivals:
         for other in rival:
             if isinstance(other, dict) and _identity(other) == _identity(entry):
-                twins.append(other)
-    if len(twins) != len(rivals) or not twins:
+                counterparts.append(other)
+    if len(counterparts) != len(rivals) or not counterparts:
         return entry
     return {
         name: value
         for name, value in entry.items()
-        if name in ("kind", "id") or any(twin.get(name) != value for twin in twins)
+        if name in ("kind", "id") or any(other.get(name) != value for other in counterparts)
     }
 
 
@@ -117,7 +127,8 @@ def _identity(entry: Raw) -> tuple[object, object]:
 
 
 def distinct_words(settings: Settings, path: str, values: Sequence[object]) -> list[str]:
-    """A phrase for each of the different ``values`` of one setting. No two are equal."""
+    """Returns a phrase for each of the ``values`` of one setting, such that no two are equal. Times
+    and amounts are rounded, unless that would make two phrases alike."""
     phrases: list[str] = []
     for is_exact in (False, True):
         wording = ValueWords(settings, is_exact=is_exact)

@@ -1,4 +1,8 @@
-"""Names a scenario's settings and their values for readers who have not seen its file."""
+"""Names a scenario's settings and their values for readers who have not seen its TOML file.
+
+Reports that compare runs use it. A setting is identified by its *path*, so that, for example,
+``workload[2].closes`` becomes "close of auction march". An *entry* is one table in an array.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +48,7 @@ NOUNS: Final = {
     "to": "payee",
     "via": "entry nodes",
 }
+"""Nouns for the fields whose own names would not read well in a sentence."""
 _SINGULARS: Final = {
     "accounts": "account",
     "bids": "bid",
@@ -82,7 +87,8 @@ def noun(path: str) -> str:
 
 
 def targets_of(fault: Raw) -> dict[str, list[str]]:
-    """The selectors of a fault's nodes and of the ends of its links, by their preposition."""
+    """Returns the nodes that a fault names, grouped by the preposition for a sentence: "of" for its
+    targets, and "from" and "to" for the ends of its links."""
     targets: dict[str, list[str]] = {}
     for field, preposition in (("node", "of"), ("nodes", "of"), ("from", "from"), ("to", "to")):
         if stated := fault.get(field):
@@ -92,8 +98,9 @@ def targets_of(fault: Raw) -> dict[str, list[str]]:
 
 
 class Settings:
-    """The wording of one resolved scenario. It takes the document, because loading a stored
-    scenario may import a protocol. Without one, entries are numbered."""
+    """Names the settings of one scenario. It takes the parsed TOML ``document``, and no loaded
+    ``Scenario``, because loading may import a user's protocol. Without a document, entries are
+    called by their numbers."""
 
     def __init__(self, document: Raw | None = None, clock: Clock | None = None) -> None:
         self._document: Final = document or {}
@@ -117,7 +124,8 @@ class Settings:
         return " of ".join(filter(None, self._parts(path)))
 
     def _parts(self, path: str) -> list[str]:
-        """The words for a setting's field, and then for each entry that contains it."""
+        """Returns the words for a setting's field, and then for each entry that contains it,
+        innermost first: ``["close", "auction march"]``."""
         here: Any = self._document
         fields, owners = list[str](), list[str]()
         steps = parse_path(path) or (path,)
@@ -129,14 +137,15 @@ class Settings:
             if isinstance(step, str):
                 fields.append(step)
             elif fields and position < len(steps):
+                # An entry can't be called by its id, kind or name if that is the very setting.
                 is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
                 owners.insert(0, self._owner(fields[-1], step, here if is_named else {}))
                 fields = []
         return [" ".join(map(noun, fields)), *owners]
 
     def change(self, path: str, old: Value, new: Value) -> str:
-        """The subject of a sentence on a new value:
-        ``moving Alder's server from North to West``."""
+        """Describes a change of a setting as the subject of a sentence, such as ``moving Alder's
+        server from North to West``."""
         action = f"changing the {self.name(path)}"
         match parse_path(path):
             case "validators", int(index), "city":
@@ -179,13 +188,14 @@ class Settings:
         return field_of(path) in TIMES and self._clock.is_real
 
     def moment(self, text: str) -> object:
-        """The clock time that a setting's value stands for, as it is shown; else the value."""
+        """Returns the time that a value stands for, rounded as it is shown; or else the text."""
         with suppress(UnitError):
             return parse_moment(text) or self._clock.rounded(parse_duration(text))
         return text
 
     def _owner(self, array: str, index: int, entry: Raw) -> str:
-        """An entry as the owner of a setting. The only workload of its kind needs no number."""
+        """Names the entry that contains a setting. The only workload of its kind needs no
+        number."""
         if array == "workload" and entry.get("kind") and not entry.get("id"):
             kinds = [other.get("kind") for other in self._document[array] if other]
             if kinds.count(entry["kind"]) == 1:
@@ -193,6 +203,7 @@ class Settings:
         return self._entry(array, index, entry)
 
     def _entry(self, array: str, index: int, entry: Raw) -> str:
+        """Names an entry by its id or, without one, by its number, counted from 1."""
         kind, id_ = _SINGULARS.get(array, array), entry.get("id")
         if id_ and kind in ("party", "validator"):
             return self.node(id_) + "'s validator" * (kind == "validator")
@@ -208,7 +219,8 @@ class Settings:
         return name if party == id_ else own_system(name)
 
     def value(self, path: str, text: str) -> str:
-        """A setting's value as people say it. Different values may be rounded alike."""
+        """Formats a plain value for a sentence. Rounding may give different values the same
+        text."""
         field, decimals = field_of(path), self.units.decimals
         if field == "city" or path.startswith("cities[") or text.startswith("city:"):
             return city_name(text.removeprefix("city:"))
