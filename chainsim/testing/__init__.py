@@ -14,11 +14,16 @@
     >>> c.history("r2")
     ('a', 'b')
 
-A cluster is a simulation like any other: the real protocol, ledger, network, disks and checks.
-``cluster(protocol=MyProtocol)`` runs a ``chainsim.Node``, or anything with the interface of
-``consensus.protocol.ConsensusProtocol``; see docs/guides/own-protocol.md. With pytest there is a
-fixture ``cluster`` and a marker ``seeds`` (``chainsim.pytest_plugin``), and Hypothesis finds
-schedules and transactions in ``chainsim.testing.strategies``.
+A *cluster* is a full simulation, with the real protocol, ledger, network, disks and checks, whose
+virtual time passes only when the test asks for it. Above, "a" and "b" are labels for requests,
+``check`` raises if a property such as agreement was violated, and ``history`` lists the requests
+in a validator's chain.
+
+To test your own protocol, write ``cluster(protocol=MyProtocol)`` with a subclass of
+``chainsim.Node``, or with any class that has the interface of
+``consensus.protocol.ConsensusProtocol``; see docs/guides/own-protocol.md.
+``chainsim.pytest_plugin`` provides the fixture ``cluster`` and the marker ``seeds``, and
+``chainsim.testing.strategies`` has Hypothesis strategies for faults and transactions.
 """
 
 from __future__ import annotations
@@ -55,6 +60,7 @@ __all__ = [
     "cluster",
 ]
 
+# If a test imports a name from here that lives elsewhere, the ImportError names the right module.
 sys.meta_path.append(WrongImportFinder())
 
 

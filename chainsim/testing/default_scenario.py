@@ -1,4 +1,8 @@
-"""The default scenario of ``cluster(n)``: a small network with short time-outs."""
+"""Builds the scenario (the full description of a run) for a test's call of ``cluster(...)``.
+
+Unless the test names its own scenario, it gets ``BASE`` with ``n`` validators: a small network with
+short time-outs. The other arguments become overrides of the scenario's fields.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +82,8 @@ def make_scenario(
             commands.require_allowed(scenario.consensus.protocol)
             loaded = scenario
         else:
-            loaded = load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
+            source = _default_toml(n) if scenario is None else scenario
+            loaded = load(source, changes, seed, report=_warn)
         if scenario is not None and n not in (4, len(loaded.validators)):  # 4 is the default
             warn_untested(f"n={n!r} is ignored beside a scenario, which has its own validators")
         if seed not in (None, loaded.seed):
@@ -90,23 +95,26 @@ def make_scenario(
 
 
 def _warn_of_unused_members(variant: type) -> None:
-    """Warn of an unused hook or a lone ``quorum``, with which the replica stays unchanged."""
+    """Warn if a user's subclass of a replica has members that nothing will use: a misspelt or
+    hidden *hook* (a method that is meant to be overridden), or an attribute ``quorum``."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for warning in unused_hooks(variant):
         warn_untested(warning)
+    # The shipped replicas take their quorum from the scenario. So a subclass's ``quorum`` has no
+    # effect, unless its own methods or a base class of the user's read it.
     has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
-    is_of_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
-    if "quorum" in vars(variant) and is_of_shipped and not has_methods:
+    extends_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
+    if "quorum" in vars(variant) and extends_shipped and not has_methods:
         warn_untested(f"nothing reads {variant.__name__}.quorum: write cluster(quorum=...)")
 
 
 def _warn(item: FileSummary | str) -> None:
-    """Raise the loader's warnings as Python warnings."""
+    """Issue the scenario loader's warnings as Python warnings."""
     for text in [item] if isinstance(item, str) else item.run_warnings:
         warn_of_scenario(text)
 
 
-def _text(n: object) -> str:
+def _default_toml(n: object) -> str:
     if not isinstance(n, SupportsIndex):
         raise WrongUse(f"the first argument is the number of validators: write scenario={n!r}")
     n = int(n)
@@ -116,7 +124,8 @@ def _text(n: object) -> str:
 
 
 def protocol_name(protocol: str | ProtocolFactory) -> str:
-    """Return a protocol's name for scenario files. Raises ``WrongUse`` if a factory has none."""
+    """Return the name by which a scenario refers to a protocol, such as ``"module:Class"``. Raises
+    ``WrongUse`` for a class or function that can't be imported by name."""
     if isinstance(protocol, str):
         return usual_spelling(protocol)
     with as_wrong_use():

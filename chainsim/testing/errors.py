@@ -1,4 +1,7 @@
-"""The usage errors of the test kit. Failures of a protocol are in ``control``."""
+"""The errors for a test that calls the test kit (``chainsim.testing``) wrongly.
+
+The errors for a protocol that fails a test are in ``chainsim.testing.control``.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -18,7 +21,7 @@ class WrongUse(ValueError, Refused):
 
 @contextmanager
 def as_wrong_use() -> Iterator[None]:
-    """Raises the errors of wrong input as ``WrongUse``."""
+    """Convert the errors with which the rest of chainsim refuses bad input to ``WrongUse``."""
     try:
         yield
     except (Refused, VerbError) as error:
@@ -26,17 +29,18 @@ def as_wrong_use() -> Iterator[None]:
 
 
 class UnknownArgument(WrongUse, TypeError):
-    """Also a ``TypeError``, which callers expect of an unknown keyword."""
+    """A call has an unknown keyword. This is also a ``TypeError``, as is usual in Python."""
 
 
 def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
-    """Makes a factory of clusters name ``settings`` too when it gets an unknown keyword."""
+    """Decorate a function that creates clusters, so that its error for an unknown keyword also
+    points to the argument ``settings``."""
     advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'
     return explains_mistakes(create, UnknownArgument, advice)
 
 
 def ungrouped(error: BaseException) -> BaseException:
-    """The only error in the exception groups of nurseries; several errors stay grouped."""
+    """Unwrap exception groups that hold a single error, such as those of trio's nurseries."""
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
         error = error.exceptions[0]
     return error

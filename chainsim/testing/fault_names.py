@@ -1,4 +1,8 @@
-"""Names a fault in the messages of the kit as the test has written it."""
+"""Names a fault in errors and warnings as the test has written it.
+
+A test's ``drop``, ``hold`` and ``delay`` all create a fault of the kind ``mangle``, which tampers
+with messages. The test's author may never have seen that name.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from scenarios.faults.network import Mangle
 
 
 def kit_name(fault: Fault) -> str:
-    """The name by which a test knows a fault: that of a short form of ``mangle``, or its kind."""
+    """Return "drop", "hold" or "delay" for a fault that does so to messages, or else its kind."""
     if isinstance(fault, Mangle):
         for name in ("drop", "hold", "delay"):
             if getattr(fault, name):

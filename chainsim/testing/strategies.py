@@ -10,7 +10,9 @@ For example::
         c.settle()
         c.check()
 
-Schedules use the fault model of ``chainsim explore``, with choices that Hypothesis can shrink.
+``cluster`` is the simulated network of ``chainsim.testing``, and an *order* is a transaction with
+the party that sends it. Schedules have the same kinds of random faults as the command ``chainsim
+explore``, but are drawn so that Hypothesis can shrink them.
 
 In a Hypothesis state machine, use the function ``cluster``, not the fixture, so that each example
 gets a new network. Set ``deadline=None``, and leave out the phase ``explain``, which would repeat
@@ -50,7 +52,7 @@ DEALERS: Final = ("dealer-a", "dealer-b", "dealer-c", "dealer-d")
 TIMEOUT_US: Final = 500_000
 """The request and view-change time-outs of ``cluster(n)``."""
 MOST_PAISA: Final = 10**10
-"""Each dealer's opening balance, in paisa."""
+"""Each dealer's opening balance, in paisa (hundredths of a Pakistani rupee)."""
 
 
 class _Choices(Stream):
@@ -66,14 +68,15 @@ class _Choices(Stream):
         return self._draw(st.integers(0, limit - 1))
 
     def chance(self, ppm: int) -> bool:
-        return self.below(PPM) >= PPM - ppm  # the smallest choice is "no"
+        return self.below(PPM) >= PPM - ppm  # in parts per million; shrinks towards False
 
 
 @st.composite
 def scenarios(draw: st.DrawFn, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
     """Complete scenarios: cluster, settings, traffic and faults, each over orders of magnitude.
 
-    A correct protocol is safe in all of them, and live unless ``generator.ends_without_quorum``.
+    A correct protocol is safe in all of them. It is also live, unless the scenario ends without a
+    quorum (see ``random_scenarios.generator.ends_without_quorum``).
     """
     choices = _Choices(draw)
     scenario = draw_scenario(choices, protocols)
@@ -96,11 +99,11 @@ def schedules(
 
     ``kinds`` restricts the fault kinds, and ``hostile`` allows Byzantine validators. Up to ``most``
     other faults begin before ``busy_us``. The validator set never changes. Pass ``protocol`` as for
-    ``cluster`` to get only the faults that its declaration admits.
+    ``cluster`` to get only the faults that this protocol claims to tolerate.
     """
     ids = tuple(f"r{index}" for index in range(n))
     declared = declaration_of(resolved_name(protocol_name(protocol)))
-    cast = Cast(
+    participants = Cast(
         ids=ids,
         leaders=ids,
         f=max_faulty(n, declared.fault_bound),
@@ -109,22 +112,25 @@ def schedules(
         timeout_us=TIMEOUT_US,
         protocol=declared,
     )
-    choices = Draw(_Choices(draw), cast, admitted(FaultModel(kinds=kinds), declared))
-    able = [kind for kind in drawn_kinds(choices.model) if kind not in (BYZANTINE, *LASTING)]
+    choices = Draw(_Choices(draw), participants, admitted(FaultModel(kinds=kinds), declared))
+    # Byzantine faults are drawn apart, and ``LASTING`` ones change the validators or a licence.
+    usable = [kind for kind in drawn_kinds(choices.model) if kind not in (BYZANTINE, *LASTING)]
     faults = draw_hostile(choices) if hostile else []
-    for _ in range(draw(st.integers(0, most)) if able else 0):
-        faults += draw_faults(choices, draw(st.sampled_from(able)))
+    for _ in range(draw(st.integers(0, most)) if usable else 0):
+        faults += draw_faults(choices, draw(st.sampled_from(usable)))
     return tuple(faults)
 
 
 def transactions(clients: tuple[str, ...] = DEALERS) -> st.SearchStrategy[Order]:
     """Cash transfers between two of ``clients``. Some are invalid: they exceed the balance, spend
     from another party's account, or pay to an unknown account."""
-    sound = _orders(clients, st.integers(1, MOST_PAISA // 100))
+    valid = _orders(clients, st.integers(1, MOST_PAISA // 100))
+    # More than the four dealers have together, so no earlier transfer can make it affordable.
     too_much = _orders(clients, st.integers(4 * MOST_PAISA + 1, 10 * MOST_PAISA))
-    thefts = st.builds(_theft, sound, st.sampled_from(clients))
-    nowhere = st.builds(_to_unknown_account, sound)
-    return st.one_of(sound, sound, sound, too_much, thefts, nowhere)
+    thefts = st.builds(_theft, valid, st.sampled_from(clients))
+    nowhere = st.builds(_to_unknown_account, valid)
+    # Valid transfers are listed three times, to make them more likely.
+    return st.one_of(valid, valid, valid, too_much, thefts, nowhere)
 
 
 def _orders(clients: tuple[str, ...], amounts: st.SearchStrategy[int]) -> st.SearchStrategy[Order]:
@@ -138,14 +144,15 @@ def _order(client: str, source: str, target: str, amount: int) -> Order:
 
 
 def _theft(order: Order, client: str) -> Order:
+    """Let ``client`` send the order's transfer, whoever owns the paying account."""
     return Order(client, order.transaction)
 
 
 def _to_unknown_account(order: Order) -> Order:
     body = order.transaction.body
     assert isinstance(body, Transfer)
-    gone = Transfer(source=body.source, target="nobody/cash", amount=body.amount)
-    return Order(order.client, Transaction(gone))
+    transfer = Transfer(source=body.source, target="nobody/cash", amount=body.amount)
+    return Order(order.client, Transaction(transfer))
 
 
 def orders(most: int = 8, clients: tuple[str, ...] = DEALERS) -> st.SearchStrategy[list[Order]]:

@@ -1,4 +1,6 @@
-"""Names the right module when a test imports a public name from the kit that lives elsewhere.
+"""Names the right module when a test imports from ``chainsim.testing`` a name that lives elsewhere.
+
+For example, ``from chainsim.testing import Node`` fails with "write: from chainsim import Node".
 
 A ``__getattr__`` of the package can't do this: ``from … import`` discards the text of its
 ``AttributeError``, and any other exception would break ``hasattr``.
@@ -23,7 +25,7 @@ PUBLIC_MODULES: Final = (
     "consensus.records",
     "consensus.pbft.replica",
 )
-"""The modules of docs/reference/public-api.md from which tests import, in the order of search."""
+"""The public modules (see docs/reference/public-api.md) that are searched for a name, in order."""
 
 
 class WrongImportFinder:
@@ -41,6 +43,7 @@ class WrongImportFinder:
 
 
 def _offers(module_name: str, name: str) -> bool:
+    """Whether a module lists ``name`` in its ``__all__``, or has no such list but defines it."""
     try:
         module = import_module(module_name)
     except ImportError:  # the strategies need Hypothesis, which is optional

@@ -1,1 +1,2 @@
-"""Checks the arguments of the methods of ``Cluster``, and converts them for the simulation."""
+"""Checks the arguments that a test passes to its ``Cluster`` (the simulated network that it
+controls), and converts them for the simulation."""

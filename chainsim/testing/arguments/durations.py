@@ -1,4 +1,4 @@
-"""Reads the durations that tests pass to the kit."""
+"""Reads the durations that tests pass to a simulated cluster, as in ``c.run_for("5s")``."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ Duration = str | int
 
 
 _SHORTEST_LIKELY_US: Final = 1000
-"""A smaller number was probably meant as seconds, except for the steps 0 and 1."""
+"""A smaller integer was probably meant as seconds, and gets a warning. The values 0 and 1 get none,
+because they are the usual ways to advance by the smallest possible step."""
 
 
 def duration_us(duration: Duration) -> int:
@@ -31,5 +32,5 @@ def duration_us(duration: Duration) -> int:
 
 
 def duration_text(duration: Duration) -> str:
-    """A duration as scenario files write it."""
+    """Return a duration in the notation of scenario files, such as ``"20ms"``."""
     return show_duration(duration_us(duration))

@@ -1,4 +1,10 @@
-"""The trace events that ``Cluster.run_until`` can wait for."""
+"""The events that a test can wait for, as in ``cluster.run_until("prepared", node="r2")``.
+
+A simulation emits a *trace* of records. ``occurrence_of`` translates a record to a named event, and
+``Watch`` counts the events that match a wait. A *milestone* is an event that the consensus protocol
+itself reports, such as "prepared". The ``warn_*`` functions point out waits that prove less than
+they seem to.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +24,7 @@ from consensus.declaring.external import INVALID_DECISION, NOTE, PARENT
 from consensus.types import NodeId, Sequence, View
 from scenarios.tables.expect_spec import MILESTONES
 
+# The filters that apply to an event in a view, and to one that concerns only a block.
 _SLOT: Final = ("view", "sequence", "height")
 _BLOCK: Final = ("sequence", "height")
 
@@ -51,11 +58,11 @@ _OF_PBFT_AND_QBFT: Final = (
     "installed",
     "accused",
 )
-"""The events that other protocols report only if they choose to."""
+"""The events that PBFT and QBFT always report, whereas other protocols may or may not."""
 
 
 class Filters(NamedTuple):
-    """The values that an event must have; None accepts any."""
+    """The keyword arguments of ``run_until`` that an event must match; None accepts any value."""
 
     node: NodeId | None
     view: View | None
@@ -64,7 +71,7 @@ class Filters(NamedTuple):
 
 
 class Occurrence(NamedTuple):
-    """A trace record as an event. A value that the event lacks is None."""
+    """The event that a trace record stands for. A value that the event lacks is None."""
 
     event: str
     view: View | None = None
@@ -73,7 +80,7 @@ class Occurrence(NamedTuple):
 
 
 def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None:
-    """Warn of each filter that can't apply to an event, or to a predicate."""
+    """Warn of each filter that doesn't apply to ``event``, which is a name or a predicate."""
     given = [name for name, value in filters._asdict().items() if value is not None]
     if count != 1:
         given.append("count")
@@ -90,7 +97,7 @@ def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None
 
 
 def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Record]) -> None:
-    """Warn if a wait may have timed out only because the protocol lacks its milestone."""
+    """Warn if a wait may have timed out only because the protocol never reports ``event``."""
     if _is_declared(event, protocol):
         return
     if any(seen.event == event for seen in filter(None, map(occurrence_of, trace))):
@@ -105,7 +112,7 @@ def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Re
 def _is_declared(event: str, protocol: Declaration) -> bool:
     """Whether the declaration of a protocol shows that ``event`` is recorded when it happens."""
     if event == LEADER_ELECTED:
-        # A hosted protocol need not have leaders, or name them.
+        # A hosted protocol (a user's ``Node`` or external program) need not have or name leaders.
         return protocol.elects and not protocol.is_hosted
     if event in (INVALID_DECISION, PARENT):
         return protocol.is_hosted
@@ -115,7 +122,8 @@ def _is_declared(event: str, protocol: Declaration) -> bool:
 
 
 def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
-    """Warn if a wait that looks like one for every validator has counted some of them twice."""
+    """Warn if ``count`` equals the number of validators, which suggests a wait for all of them, but
+    the count was reached because some validators had the event more than once."""
     nodes = set(watch.met_by)
     if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
         missing = listed(first_few(node for node in validators if node not in nodes))
@@ -124,7 +132,8 @@ def warn_if_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
 
 
 def occurrence_of(record: Record) -> Occurrence | None:
-    """The event of a milestone; None for a message, and for a block or state read from disk."""
+    """Return the event that a record stands for, or None if tests can't wait for it. Examples of
+    the latter are a message, and a block or state that a restart reads from disk."""
     match record:
         case records.Signed(view=view, sequence=block):
             return Occurrence("signed", view, block, block)
@@ -160,13 +169,13 @@ _PLAIN_EVENTS: Final[dict[type[Record], str]] = {
 
 
 class Watch(msgspec.Struct):
-    """A predicate on trace records that becomes true after ``left`` matching records."""
+    """A predicate on trace records that becomes true after ``left`` more matching records."""
 
     event: str
     filters: Filters
     left: int
     replayed: Container[Record]
-    """The milestones that restarts have replayed, which are no new events."""
+    """The records of old milestones that a restarted node has announced again. They don't count."""
     met_by: list[NodeId] = []
     """The node of each matching record so far."""
 
@@ -191,7 +200,7 @@ class Watch(msgspec.Struct):
         if actual.event != self.event or record in self.replayed:
             return False
         pairs = (view, actual.view), (sequence, actual.sequence), (height, actual.height)
-        return all(None in (wanted, value) or wanted == value for wanted, value in pairs)
+        return all(None in (expected, value) or expected == value for expected, value in pairs)
 
     def __str__(self) -> str:
         parts = [f'"{self.event}"']

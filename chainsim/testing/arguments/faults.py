@@ -1,4 +1,9 @@
-"""Builds and validates scenario faults from the keyword arguments of ``Cluster`` methods."""
+"""Builds and validates faults from the arguments of a test's calls, such as ``c.crash("r1")``.
+
+The arguments are converted to a *table*, the dict that the TOML parser would give for the same
+fault in a scenario file. The scenario loader then reads it, so tests and files obey the same rules.
+``base`` is the scenario to which the fault is added, and ``WrongUse`` the error for bad arguments.
+"""
 
 from __future__ import annotations
 
@@ -26,10 +31,12 @@ from scenarios.values.units import UnitError
 T = TypeVar("T", bound=msgspec.Struct)
 
 _FAR_US: Final = 1 << 60
+"""A duration so long that no fault is refused for beginning after the scenario's end."""
 
 
 def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
-    """The kind and fields of a text of ``--fault``, with more ``fields``. Raises ``WrongUse``."""
+    """Parse a line in the notation of the option ``--fault``, such as ``"link to=r1 loss=50%"``.
+    Returns its table, including ``kind``, updated with ``fields``. Raises ``WrongUse``."""
     from scenarios.loading.stage1_read.fault_line import add_default_targets, stated_table
 
     try:
@@ -47,7 +54,8 @@ def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict
 
 
 def counting_from(fault: Fault, now_us: int) -> Fault:
-    """The fault with a trigger that ignores the past, which a replay would otherwise count."""
+    """Return the fault with its trigger (``when``) limited to events from ``now_us`` on. A replay
+    of the run would otherwise also count the events before the test added the fault."""
     when = fault.when
     if when is None or when.event == STAGE_ENDED or (when.since or 0) >= now_us:
         return fault
@@ -64,6 +72,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
 
     if kind not in FAULTS:
         raise WrongUse(fault_line.unknown_kind(str(kind)))
+    # "mangle" is the kind of fault behind a cluster's ``drop``, ``hold`` and ``delay``.
     if kind == "mangle" and any(map(callable, fields.values())):
         raise WrongUse(
             'name the type of the messages, as in drop("prepare", to="r3"), and filter with from_, '
@@ -84,9 +93,9 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
 
 
 def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
-    """Warn of the ``fields`` that don't narrow or change the fault that was read from them."""
+    """Warn of each of ``fields`` that has no effect on ``fault``, which was built from them."""
     for name, value in fields.items():
-        # ``mangle`` itself passes these two as empty tuples.
+        # ``Cluster.mangle`` itself passes these two as empty tuples, so they are no user's mistake.
         if value == [] or (value == () and name not in ("type", "picks")):
             warn_untested(f"an empty `{name}` counts as left out, not as none: skip this call")
     if isinstance(fault, ByzantineFault):
@@ -96,15 +105,16 @@ def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
 
 
 def flattened(arguments: Iterable[Any]) -> tuple[Any, ...]:
-    """The arguments of a call, with each list or tuple replaced by its items."""
+    """Return the arguments of a call, with each list or tuple replaced by its items."""
     items: list[Any] = []
-    for each in arguments:
-        items += each if isinstance(each, list | tuple) else [each]
+    for value in arguments:
+        items += value if isinstance(value, list | tuple) else [value]
     return tuple(items)
 
 
 def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
-    """Read keyword arguments as the loader reads the table at ``path``. Raises ``WrongUse``."""
+    """Convert keyword arguments to the struct ``cls``, as the loader converts a table of a file.
+    Raises ``WrongUse``, whose message calls the table ``path``."""
     converter = Converter(FAMILIES)
     struct = converter.struct(cls, _table(fields), path)
     if converter.errors:
@@ -133,6 +143,7 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
 
 
 def _table(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert keyword arguments to a table: omit None, and write ``for`` for ``for_``."""
     stated = {name: value for name, value in fields.items() if value is not None}
     return {name.removesuffix("_"): _plain(value) for name, value in stated.items()}
 
@@ -141,7 +152,7 @@ def _plain(value: Any) -> Any:
     """Convert a Python value to the types that the TOML parser returns."""
     if isinstance(value, float):
         return Decimal(str(value))
-    if isinstance(value, type):  # a user's attack
+    if isinstance(value, type):  # a user's subclass of ``Attack``, which files give by name
         with as_wrong_use():
             return importable_name(value, "behaviour")
     if isinstance(value, list | tuple):

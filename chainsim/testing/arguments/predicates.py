@@ -1,4 +1,9 @@
-"""Evaluates a test's predicates while its cluster runs."""
+"""Evaluates a test's predicates while its simulated cluster runs.
+
+A predicate is a function of the test, such as the lambda in ``c.run_until(lambda c: c.leader ==
+"r1")``, or a filter for messages. This module also warns of one that is true by mistake, for
+example because it returns a generator.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +19,9 @@ from chainsim.testing.false_passes.untested import warn_untested
 class Predicates:
     """Calls predicates, and holds back their first exception until the run has stopped.
 
-    A scenario can't end in the middle of a microsecond. An exception that passed through the
-    simulation would therefore leave a run that can be neither replayed nor continued.
+    A failed test is saved as a scenario, which can end only after all events of a microsecond. An
+    exception that passed through the simulation would stop it between two such events, and leave
+    a run that can be neither replayed nor continued.
     """
 
     def __init__(self) -> None:
@@ -29,10 +35,10 @@ class Predicates:
         return self._error is not None
 
     def answer(self, predicate: Callable[[Any], object], cluster: object) -> object:
-        """Call a predicate on a cluster."""
+        """Return ``predicate(cluster)``, and warn if the result is true by mistake."""
         answer = predicate(cluster)
         if isinstance(answer, Coroutine):
-            answer.close()
+            answer.close()  # avoids Python's own warning that it was never awaited
         self.warn_if_always_true(predicate, answer)
         return answer
 
@@ -46,7 +52,8 @@ class Predicates:
             warn_untested(f"{name_of(function)} returns a {kind}, which counts as true: {remedy}")
 
     def ends_run(self, predicate: Callable[[], object]) -> bool:
-        """Whether ``predicate`` is true or raises. After an exception, nothing is evaluated."""
+        """Whether the run must stop, because ``predicate`` is true or raises. While an exception is
+        held back, this returns False without calling the predicate."""
         if self._error is not None:
             return False
         self._is_evaluating = True
@@ -55,7 +62,8 @@ class Predicates:
         except (KeyboardInterrupt, TimeoutError):
             raise
         except BaseException as error:  # ``pytest.fail`` raises no ``Exception``
-            # A time-out may mean that the run hangs, so the run must not go on or be repeated.
+            # A signal handler, such as that of a test's time limit, may interrupt a run that hangs.
+            # Such a run must not go on or be repeated, so its exception is not held back.
             if is_from_signal_handler(error):
                 raise
             self._error = error
@@ -71,18 +79,21 @@ class Predicates:
             raise error
 
     def refuse_operation(self) -> None:
-        """Raise ``WrongUse`` if the caller is a predicate."""
+        """Raise ``WrongUse`` if a predicate is running. Methods that change a cluster call this."""
         if self._is_evaluating:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
 
 
 def _remedy_if_always_true(function: object, answer: object) -> str:
+    """Return advice on fixing ``function`` if ``answer`` is true by mistake, or else ""."""
     if isinstance(answer, str):
-        # `x == "a" or "b"` returns its own literal. A text that it has read may well be empty.
+        # `x == "a" or "b"` returns a literal of the function itself, which is always true. Any
+        # other string comes from the cluster, and may be empty at other times.
         literals = getattr(getattr(function, "__code__", None), "co_consts", ())
         is_literal = answer in literals and "" not in literals
         return f'compare it, as in `x in ("…", "{answer}")`' if is_literal else ""
-    hides_false = isinstance(answer, list | tuple | set) and any(it is False for it in answer)
+    items = answer if isinstance(answer, list | tuple | set) else ()
+    hides_false = any(item is False for item in items)
     if hides_false and isinstance(answer, tuple):
         return "write `and` or `or` in place of the comma, or use all(...) or any(...)"
     if hides_false or isinstance(answer, Iterator):
@@ -93,7 +104,7 @@ def _remedy_if_always_true(function: object, answer: object) -> str:
 
 
 def name_of(predicate: object) -> str:
-    """A predicate's name, and its file and line, which tell lambdas apart."""
+    """Return a predicate's name with its file and line, which tell lambdas apart."""
     code = getattr(predicate, "__code__", None)
     if code is None:
         return repr(predicate)

@@ -1,7 +1,9 @@
-"""Converts the arguments of ``Cluster.submit`` to transactions.
+"""Converts the arguments of ``Cluster.submit`` to transactions, and names them in results.
 
-A string becomes a cash transfer whose amount is a counter. Each is therefore a distinct operation
-that the ledger executes and the money checks cover. The string is only a label, and is never sent.
+A test submits either an ``Order`` or a plain string, as in ``c.submit("a")``. A string becomes a
+cash transfer whose amount is 1 for the first string, 2 for the second, and so on. Each is therefore
+a distinct operation that the ledger executes and the money checks cover. The string itself is never
+sent: it is the *label* under which the test later finds the request in a validator's history.
 """
 
 from __future__ import annotations
@@ -21,6 +23,7 @@ from scenarios.errors import did_you_mean
 from scenarios.workload.transfers import Transfers
 
 ASSET: Final = "PKR"
+"""The currency of the default cluster: Pakistani rupees."""
 
 
 class Order(msgspec.Struct, GivesHints, frozen=True):
@@ -31,65 +34,70 @@ class Order(msgspec.Struct, GivesHints, frozen=True):
 
 
 class Labels:
-    """Maps submitted operations to the labels that the test gave them."""
+    """Maps submitted operations (encoded transactions) to the labels that the test gave them."""
 
     def __init__(self, stepper: Stepper) -> None:
         genesis = stepper.simulation.genesis
         self._stepper: Final = stepper
         self._genesis: Final = genesis
+        # This workload never runs. It only lists the accounts that can make transfers.
         self._accounts: Final = Transfers(rate=1, stop=1).accounts(genesis)
         self.sent: Final[dict[Ticket, tuple[str, Order]]] = {}
-        """The label and the order of each request of ``Cluster.submit``."""
+        """The label and the order of each submitted request, by ticket (its local identifier)."""
         self._count = 0
 
     def orders(self, what: Iterable[str | Order], client: str) -> list[tuple[str, Order]]:
-        """Convert items to labelled orders. Raises ``WrongUse`` for an invalid item or client."""
-        found = []
-        for each in what:
-            if not isinstance(each, str | Order):
+        """Return (label, order) for each item. An ``Order`` is labelled with its transaction's
+        type. Raises ``WrongUse`` for an invalid item or client."""
+        labelled = []
+        for item in what:
+            if not isinstance(item, str | Order):
                 raise WrongUse(
-                    f"can't submit {each!r}: give a word, or Order(client, Transaction(body))"
+                    f"can't submit {item!r}: give a word, or Order(client, Transaction(body))"
                 )
-            order = self._next_transfer(client) if isinstance(each, str) else each
+            order = self._next_transfer(client) if isinstance(item, str) else item
             self.check(order.client)
             if client not in ("", order.client):
                 warn_untested(f'client="{client}" is ignored for an Order, which names its own')
-            label = each if isinstance(each, str) else each.transaction.type
-            found.append((label, order))
-        return found
+            label = item if isinstance(item, str) else item.transaction.type
+            labelled.append((label, order))
+        return labelled
 
     def check(self, client: str, noun: str = "client") -> None:
-        """Raise ``WrongUse`` if ``client`` is neither a party of genesis nor a newcomer."""
+        """Raise ``WrongUse`` unless ``client`` is a party, whether of genesis or added later."""
         parties = self._stepper.recording.live.planner.names.roles
         if client not in parties:
             raise WrongUse(f'unknown {noun} "{client}"{did_you_mean(str(client), parties)}')
 
     def _next_transfer(self, client: str) -> Order:
-        mine = [account for account in self._accounts if account.owner == client or not client]
-        others = [account for account in self._accounts if account not in mine[:1]]
-        if client and not mine:
+        """Make the transfer for a string, from ``client``, or from any party if that is empty."""
+        sources = [account for account in self._accounts if account.owner == client or not client]
+        targets = [account for account in self._accounts if account not in sources[:1]]
+        if client and not sources:
             self.check(client)
             raise WrongUse(f'"{client}" has no cash to send; give its transaction as an Order')
-        if not mine or not others:
+        if not sources or not targets:
             raise WrongUse("the genesis has too little cash to send strings: submit Order objects")
         self._count += 1
         amount = Money(self._genesis.currency, self._count)
-        body = Transfer(source=mine[0].id, target=others[0].id, amount=amount)
-        return Order(mine[0].owner, Transaction(body))
+        body = Transfer(source=sources[0].id, target=targets[0].id, amount=amount)
+        return Order(sources[0].owner, Transaction(body))
 
     def name(self, operation: bytes, party: str, number: int) -> str:
-        """The test's label for an operation, or ``party#number`` if a workload sent it."""
+        """Return the label of ``party``'s request ``number``, whose bytes are ``operation``. A
+        request that the test didn't submit, such as a workload's, is called ``party#number``."""
         simulation = self._stepper.simulation
         row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
-        # A request that was signed after the scenario's end has no row, and is known by its bytes.
+        # A request that was signed after the scenario's end has no row in the log of requests, so
+        # its bytes are compared with those of all orders.
         for ticket in self.sent if row is None else [(row.client, row.ticket)]:
             if ticket in self.sent and self.sent[ticket][1].transaction.encode() == operation:
                 return self.sent[ticket][0]
         return f"{party}#{number}"
 
     def of_sent(self, party: str, number: int) -> str:
-        """The label of the request that a client sent. No chain need have it, because a client may
-        accept a forged result."""
+        """Return the label of ``party``'s request ``number``, even if no validator has executed it.
+        A client can accept a forged result for such a request."""
         simulation = self._stepper.simulation
         row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
         if row is not None and (row.client, row.ticket) in self.sent:
@@ -102,5 +110,6 @@ class Labels:
         equal = [ticket for ticket, (_, sent) in self.sent.items() if sent == order]
         if not equal:
             raise WrongUse("this order has not been submitted: pass it to submit first")
-        same = [ticket for ticket in equal if self.sent[ticket][1] is order]
-        return self._stepper.request((same or equal)[-1]).number
+        # Prefer the submissions of this very object to those of orders that are merely equal.
+        identical = [ticket for ticket in equal if self.sent[ticket][1] is order]
+        return self._stepper.request((identical or equal)[-1]).number

@@ -1,1 +1,1 @@
-"""Words the failure of a test, and saves its run for a replay."""
+"""Writes the message of a failed test, and saves its simulation so that it can be replayed."""

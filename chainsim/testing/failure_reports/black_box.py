@@ -1,9 +1,10 @@
 """A flight recorder that preserves a test's run if the test process is killed.
 
-Each cluster operation is appended to a memory-mapped file before it takes effect. A watchdog shell
-waits for the process to end (by a signal, ``os._exit`` or a crash), and then calls ``recover``,
-which turns the file into a run folder. The test's name, seed and replay command are printed after
-pytest has ended, or else in the next session. The replay of a test that hung may hang too.
+Each operation of the test on its simulated cluster is appended to a memory-mapped file before it
+takes effect. A watchdog shell waits for the process to end (by a signal, ``os._exit`` or a crash),
+and then calls ``recover``, which turns the file into a *run folder*: a saved scenario that chainsim
+can replay. The test's name, seed and replay command are printed after pytest has ended, or else in
+the next session. The replay of a test that hung may hang too.
 
 On Windows, there is no file and no watchdog, so only the runs of tests that fail in an orderly way
 are saved.
@@ -41,8 +42,10 @@ STOP: Final = b"\0"
 INITIAL_SIZE: Final = 1 << 16
 """The file's initial size in bytes. Mapped writes need no system call, and survive a kill."""
 READ: Final = f"import sys; from {__name__} import recover; recover(sys.argv[1])"
+"""The Python code that the watchdog runs on the file."""
 WAIT: Final = 'read -r _; test -s "$1" && shift && exec "$@"'
-"""The watchdog script: ``read`` returns when the test process ends and its pipe closes."""
+"""The watchdog script: ``read`` returns when the test process ends and its pipe closes. If the file
+``$1`` is still there, the script then runs the command in its remaining arguments."""
 
 
 class _Header(NamedTuple):
@@ -53,6 +56,7 @@ class _Header(NamedTuple):
     base: bytes
     """The pickled initial scenario, with the seed set to 0."""
     code: str
+    """The folder from which a user's protocol is imported; empty for a built-in protocol."""
 
 
 class _Operation(NamedTuple):
@@ -60,9 +64,11 @@ class _Operation(NamedTuple):
 
     until_us: int
     steps: list[tuple[Any, ...]]
-    """New script steps as tuples, which pickle ten times faster than structs."""
+    """Newly submitted transactions (``Step``) as tuples, which pickle ten times faster."""
     faults: tuple[Fault, ...] | None
+    """All faults so far; None if they have not changed since the previous entry."""
     verbs: Sequence[tuple[Any, ...]] = ()
+    """Newly sent verbs (actions such as ``pay``), also as tuples."""
 
 
 class BlackBox:
@@ -72,7 +78,7 @@ class BlackBox:
         """Create the file in ``runs`` and start the watchdog. Raises ``OSError``."""
         import fcntl
 
-        self._made = not runs.exists()
+        self._made_folder = not runs.exists()
         runs.mkdir(exist_ok=True)
         self._path: Final = runs.resolve() / f"{PREFIX}{os.getpid()}"
         self._file: Final = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_TRUNC, 0o600)
@@ -89,21 +95,22 @@ class BlackBox:
         self.test = ""
         """The id of the running test; empty between tests."""
         self._recording: Recording | None = None
-        self._steps = self._verbs = 0
+        self._steps = self._verbs = 0  # how many of each are already in the file
         self._faults: tuple[Fault, ...] = ()
-        self._end = 0
-        self._known = b"", b""
+        self._end = 0  # the offset of ``STOP``
+        self._known = b"", b""  # the last scenario: its encoding for comparisons, and its pickle
 
     def keep(self, recording: Recording, until_us: int) -> None:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
         if recording is not self._recording:
+            # The file holds only the cluster that was used last, so start again with a header.
             self._recording = recording
             self._steps = self._verbs = self._end = 0
             self._faults = ()
             base = recording.base
             code = kept_runs.code_of(base.consensus.protocol)
             self._write((self.test, base.seed, self._pickled(base), code))
-        faults = recording.faults_with_picks()
+        faults = recording.faults_with_picks()  # with the messages that the test's filters chose
         changed = faults if faults != self._faults else None
         steps = [astuple(step) for step in recording.steps[self._steps :]]
         verbs = [astuple(verb) for verb in recording.verbs[self._verbs :]]
@@ -113,7 +120,7 @@ class BlackBox:
 
     def _pickled(self, base: Scenario) -> bytes:
         """Pickle a scenario, reusing the previous result if the scenario is equal."""
-        base = replace(base, seed=0)
+        base = replace(base, seed=0)  # so that tests which differ only in the seed share a pickle
         key = encode(base)
         if key != self._known[0]:
             self._known = key, pickle.dumps(base, pickle.HIGHEST_PROTOCOL)
@@ -148,11 +155,12 @@ class BlackBox:
         self._path.unlink(missing_ok=True)
         self.release()
         self.shell.wait()
-        if self._made:
-            with suppress(OSError):  # there are runs in it
+        if self._made_folder:
+            with suppress(OSError):  # fails if runs have been saved in it
                 self._path.parent.rmdir()
 
     def release(self) -> None:
+        """Close this process's handles of the file and of the pipe to the watchdog."""
         self._memory.close()
         os.close(self._file)
         assert self.shell.stdin is not None
@@ -169,8 +177,8 @@ def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> 
     opens = _open is None and test != "" and not system.IS_WINDOWS
     if opens:
         with suppress(OSError), uncaptured():
-            for left in sorted(run_folder.RUNS.glob(f"{PREFIX}*")):
-                recover(left)  # left by a process that was killed with its watchdog
+            for leftover in sorted(run_folder.RUNS.glob(f"{PREFIX}*")):
+                recover(leftover)  # left by a process that was killed with its watchdog
             _open = BlackBox(run_folder.RUNS)
     if _open is not None:
         _open.begin(test)
@@ -191,7 +199,7 @@ def _forked() -> None:
     box, _open = _open, None
     if box is not None:
         box.release()
-        box.shell.returncode = 0  # the parent's child, not this one's
+        box.shell.returncode = 0  # only the parent can wait for the watchdog
 
 
 if system.can_fork():
@@ -230,8 +238,8 @@ def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
     base: Scenario = replace(pickle.loads(header.base), seed=header.seed)
     recording = Recording(base)
     for operation in operations:
-        fields = (dict(zip(Step.__struct_fields__, each, strict=True)) for each in operation.steps)
-        recording.steps.extend(Step(**each) for each in fields)
+        for values in operation.steps:
+            recording.steps.append(Step(**dict(zip(Step.__struct_fields__, values, strict=True))))
         for values in operation.verbs:
             recording.verbs.append(Verb(**dict(zip(Verb.__struct_fields__, values, strict=True))))
         if operation.faults is not None:

@@ -1,4 +1,8 @@
-"""The texts with which the kit reports a failure, a stall or advice."""
+"""Writes the messages that a test gets from its simulated cluster.
+
+They explain why ``Cluster.check`` failed, what a check advises although it passed, and what state
+the network was in when a wait timed out.
+"""
 
 from __future__ import annotations
 
@@ -24,17 +28,19 @@ _NO_HARM: Final = (
 
 
 def failure(result: RunResult, complaints: Sequence[str], scenario: Scenario) -> str:
-    """The message of ``CheckFailed``: the account of any fork, and then the complaints."""
+    """Return the message of ``CheckFailed``: a description of the ledger's fork, if there was one,
+    and then ``complaints``, the texts of the checks that failed."""
     from chainsim.report.terminal.fork import fork_text
 
     lines = "\n".join(complaints)
     if result.fork is None:
         return lines
-    cheats = [culprit for culprit, _ in result.measures.evidence]
-    # The default cluster has cash only so that it can send labels as transfers.
+    culprits = [culprit for culprit, _ in result.measures.evidence]
+    # The default cluster has cash only so that a test's requests can be sent as transfers. The
+    # effects of a fork on that cash would distract, so they are shown only for a real market.
     has_market = scenario.genesis.include != "cash" or bool(scenario.genesis.parties)
     has_assets = has_market and any(check.kind == "money" for check in result.checks)
-    account = account_of(result.fork, result.clock, cheats, has_assets=has_assets)
+    account = account_of(result.fork, result.clock, culprits, has_assets=has_assets)
     # Users' tests match the start of this message, which names the check and then the time.
     heading = f"agreement: at {result.clock.at(result.fork.at_us)}: a fork of the ledger"
     account = account._replace(heading=heading, balances=account.balances if has_assets else ())
@@ -42,7 +48,7 @@ def failure(result: RunResult, complaints: Sequence[str], scenario: Scenario) ->
 
 
 def warn_of_advice(result: RunResult, names: Sequence[str]) -> None:
-    """Warn the caller of ``check`` of the advice of the checks ``names``, or else of all checks."""
+    """Issue the advice of the checks ``names`` as warnings; without names, that of all checks."""
     for check in result.checks:
         if not names or any(is_named(name, check.name, check.kind) for name in names):
             for text in check.advice:
@@ -50,16 +56,18 @@ def warn_of_advice(result: RunResult, names: Sequence[str]) -> None:
 
 
 def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str]:
-    """Yield lines on the work that is left, with the facts that a run gives about a stall."""
+    """Yield sentences that explain why the network still has work: active or coming faults, unsent
+    transactions, and the liveness check's observations on the longest wait."""
     world = simulation.world
     faults = {record.index: record for record in records if isinstance(record, FaultChanged)}
     for fault in faults.values():
-        # A restart starts a crashed node at once, but neither fault ends then.
+        # A restart brings a crashed node back at once, but the trace still shows both faults as
+        # active. They are not worth mentioning if all their nodes are running.
         is_undone = fault.kind in ("crash", "restart") and all(map(world.node, fault.nodes))
         if fault.active and not is_undone:
             where = f" at {', '.join(fault.nodes)}" if fault.nodes else ""
             name = fault.kind
-            if name == "mangle":
+            if name == "mangle":  # tests know this fault as drop, hold or delay
                 name = kit_name(simulation.scenario.faults[fault.index])
             yield f"The {name} fault{where} is still active."
     committee = world.committee()
@@ -72,7 +80,8 @@ def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str
     liveness = next(check for check in simulation.suite.checks if isinstance(check, Liveness))
     stall = liveness.longest_wait(world.now_us)
     if stall is not None:
-        # The cause is left out: it assumes an overdue node that can reach its peers.
+        # The check's diagnosis of the cause is left out. It assumes that the node has missed its
+        # deadline and can reach its peers, which need not be true here.
         yield stall.stuck
         yield stall.activity
         for section in stall.observations:
@@ -92,9 +101,11 @@ def _standing(world: World) -> Iterator[str]:
         if host.node is None:
             yield f"{host.id} is down"
             continue
-        view, active, executed, _ = host.node.status()  # type: ignore[attr-defined]
+        view, is_view_active, height, _ = host.node.status()  # type: ignore[attr-defined]
         is_external = isinstance(getattr(host.node, "replica", None), ExternalReplica)
+        # An external program need not report its view, which then stays 0.
         if is_external and known_term(view) is None:
-            yield f"{host.id} at height {executed}"
+            yield f"{host.id} at height {height}"
             continue
-        yield f"{host.id} at height {executed} {'in' if active else 'on its way to'} view {view}"
+        relation = "in" if is_view_active else "on its way to"
+        yield f"{host.id} at height {height} {relation} view {view}"

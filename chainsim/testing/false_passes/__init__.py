@@ -1,1 +1,2 @@
-"""Warns a test that would pass without having tested what it seems to test."""
+"""Warnings for tests that would pass without having tested what they seem to test, for example
+because an injected fault touched nothing, or because a counter's key is misspelt."""

@@ -1,4 +1,8 @@
-"""A counter in which a misspelt key doesn't pass for a count of zero."""
+"""A counter in which a misspelt key doesn't pass for a count of zero.
+
+A simulated cluster gives its counts to tests in this form. With a plain ``Counter``, an assertion
+such as ``counts["comit"] == 0`` would always hold; here it gets a warning.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ K = TypeVar("K", bound=str)
 
 class _Counts(Counter[K]):
     known: Collection[str] = ()
+    """The valid keys, including those that have not been counted."""
 
     def __contains__(self, key: object) -> bool:
         is_counted = super().__contains__(key)
@@ -22,6 +27,7 @@ class _Counts(Counter[K]):
         return is_counted
 
     def __missing__(self, key: K) -> Any:
+        # Lookups go through ``in``, so that all of them give its warning.
         return self.get(key, 0)
 
     def get(self, key: K, default: Any = None) -> Any:
@@ -32,7 +38,8 @@ class _Counts(Counter[K]):
 
 
 def counts(values: Mapping[K, int], known: Collection[str]) -> Counter[K]:
-    """A counter that warns of a key outside ``known``, unless that is empty."""
+    """Return a counter of ``values`` that warns when a missing key is not among the valid keys
+    ``known``. If ``known`` is empty, it never warns."""
     counter = _Counts(values)
     counter.known = known
     return counter

@@ -1,4 +1,8 @@
-"""Keeps ``assert result`` from passing in silence for a refused payment or a failed run."""
+"""Keeps ``assert result`` from passing in silence for a refused payment or a failed run.
+
+Like most Python objects, a result is always truthy; the test should have written ``result.ok``. So
+the test kit returns an unsuccessful result as a subclass whose ``__bool__`` issues a warning.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from chainsim.testing.false_passes.untested import warn_untested
 
 
 class Result(intents.Result):
-    """A result that is not ``ok``. It is true, prints and compares like any other."""
+    """An unsuccessful transaction's result. It acts like its base class, but warns in ``bool``."""
 
     def __bool__(self) -> bool:
         warn_untested(f"a result with the code {self.code} is true: write `.ok` or `is not None`")
@@ -24,12 +28,12 @@ class Result(intents.Result):
 
 
 def guarded(result: intents.Result) -> intents.Result:
-    """A result that warns if it is taken for a success although it is none."""
+    """Return a transaction's result, as a copy that warns in ``bool`` if it is not ``ok``."""
     return result if result.ok else Result(**asdict(result))
 
 
 class RunResult(run_result.RunResult, frozen=True):
-    """The result of a run that is not ``ok``. It is true like any other."""
+    """A failed run's result. It is truthy like its base class, but warns in ``bool``."""
 
     def __bool__(self) -> bool:
         warn_untested("the result of a failed run is true: write `.ok`, or call check()")
@@ -37,5 +41,5 @@ class RunResult(run_result.RunResult, frozen=True):
 
 
 def guarded_run(result: run_result.RunResult) -> run_result.RunResult:
-    """A run's result that warns if it is taken for a success although it is none."""
+    """Return a run's result, as a copy that warns in ``bool`` if it is not ``ok``."""
     return result if result.ok else RunResult(**asdict(result))

@@ -1,7 +1,12 @@
-"""Warns of a ``check()`` that claims progress, although its run could still fail.
+"""Warns a test that calls ``Cluster.check()`` too early for a verdict on liveness.
 
-Each check says what it still waits for (``Check.pending``), and the fault schedule adds its own
-events. This module words them, and chooses the call after which they have a verdict.
+A liveness check passes as long as no deadline has been missed, even if a request is still open or
+a fault has yet to begin. Each check lists such outstanding events as ``Pending`` values. This
+module names them in a warning, and suggests the call (``settle`` or ``run_for``) that would let
+the simulation run long enough.
+
+A *limit* is a bound on a measurement, such as one on the time to finality. The simulated world is
+*closed* once it accepts no new requests or faults, as at the end of ``Cluster.run()``.
 """
 
 from __future__ import annotations
@@ -42,20 +47,22 @@ def warn_if_unfinished(
 ) -> None:
     """Warn if ``check(*names)`` has passed too early to show that the network makes progress.
 
-    Safety can be judged at any moment. A request that waits within its bound proves nothing yet,
-    and neither does a limit that no fault has put to the test.
+    Safety can be judged at any moment. But a request whose deadline has not come proves nothing
+    yet, and neither does a limit if no request was made during a fault.
     """
     expect, world = recording.base.expect, simulation.world
     if not _claims_progress(names, expect):
         return
     pending = _pending(result, simulation, recording.faults)
     if world.closed or not (names or expect.liveness == "recovers"):
-        # The checks have had their last word, or don't count. Only the figures can be incomplete.
-        pending = [each for each in pending if each.awaited in (Awaited.RESULT, Awaited.FAULT)]
+        # The checks are final, or liveness isn't expected. Only limits remain, and their
+        # measurements are incomplete only while a request or a fault is outstanding.
+        pending = [item for item in pending if item.awaited in (Awaited.RESULT, Awaited.FAULT)]
     if pending:
         remedy = _remedy(pending, world, recording)
         text = f"check() passes, but the run is not finished: {_worded(pending)}. {remedy}"
-        # Users make ``Inconclusive`` an error, so it keeps to the runs for which 0.17.0 gave it.
+        # Users turn ``Inconclusive`` into an error. For compatibility, it is therefore given only
+        # for an outstanding fault or request, and other cases get the milder ``Advice``.
         if world.faults.is_pending() or any(host.has_orders() for host in _clients(world)):
             advise(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
             return
@@ -71,29 +78,34 @@ def warn_if_unfinished(
 
 
 def _claims_progress(names: Sequence[str], expect: Expect) -> bool:
+    """Whether ``check(*names)`` judges liveness or a limit. Without names, the scenario's
+    expectations ``expect`` decide."""
     if names:
         return "liveness" in names or any(map(is_limit, names))
     return expect.liveness == "recovers" or bool(expect.metric)
 
 
 def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault]) -> list[Pending]:
-    pending = [each for check in simulation.suite.checks for each in check.pending(result.end)]
+    pending = [item for check in simulation.suite.checks for item in check.pending(result.end)]
     if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
     return pending
 
 
 def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:
-    """Whether a fault has yet to begin or end. One that repeats for ever counts only until it has
-    begun, because it always has a next beginning, and during each period also an end."""
+    """Whether a fault has yet to begin or end. A fault that repeats for ever counts only until its
+    first period begins; otherwise it would always count."""
     world, schedule = simulation.world, simulation.world.faults
     if world.closed or schedule.standbys.is_waiting(world.now_us, None):
         return schedule.is_pending()
+    # ``schedule.ahead`` counts all coming beginnings and ends. Discount the next beginning of each
+    # endless fault that has begun (``deeds`` has a key for each begun fault), and its next end.
     begun = {index for index in schedule.deeds() if _is_endless(faults[index])}
-    ends = [each for each in schedule.active if each.planned.index in begun and each.ends_us]
-    # The end of a period does count if it lets a laggard return, whose deadline begins only then.
+    ends = [span for span in schedule.active if span.planned.index in begun and span.ends_us]
+    # The end of a period does count if it frees a lagging validator, because that validator's
+    # deadline for catching up begins only then.
     laggards = {node for node, _, _ in simulation.suite.cluster.laggards()}
-    ends = [each for each in ends if laggards.isdisjoint(host.id for host in each.hosts)]
+    ends = [span for span in ends if laggards.isdisjoint(host.id for host in span.hosts)]
     return schedule.ahead > len(begun) + len(ends)
 
 
@@ -102,44 +114,48 @@ def _is_endless(fault: Fault) -> bool:
 
 
 def _clients(world: World) -> list[SimHost]:
+    # Index 0 is a placeholder, not a host.
     return [host for host in world.hosts[1:] if host.kind == "client"]
 
 
 def _worded(pending: Sequence[Pending]) -> str:
+    """List the outstanding events in words, with one clause for each kind."""
     clauses = []
     for awaited, clause in _CLAUSES.items():
-        if nodes := [party_of(each.node) for each in pending if each.awaited is awaited]:
+        if nodes := [party_of(item.node) for item in pending if item.awaited is awaited]:
             clauses.append(clause.format(listed(first_few(nodes))))
     return listed(clauses)
 
 
 def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> str:
-    """A sentence that names the call after which all of ``pending`` has a verdict."""
+    """Return a sentence that names the call after which all of ``pending`` has a verdict."""
     if world.closed:
         return "Give each fault an end within the duration of run()"
     healing = ", after healing any fault that stops it"
     if Pending(Awaited.QUORUM) in pending:
         healing += " (call heal(), and restart() for a validator that stays down)"
     planned_us = _last_planned_us(world, recording) - world.now_us
-    deadlines = [each.due_us for each in pending if each.due_us is not None]
+    deadlines = [item.due_us for item in pending if item.due_us is not None]
     endless = list(filter(_is_endless, recording.faults))
-    # ``settle()`` waits for no deadline. It does wait for every fault and request, even in vain.
+    # Suggest ``settle()`` where it works. It doesn't wait for a check's deadline, and it would wait
+    # in vain for an endless fault, or for the request of a client that is down ("stranded").
     is_stranded = any(host.node is None and host.has_orders() for host in _clients(world))
     if not (deadlines or endless or is_stranded):
         within = ""
-        if planned_us > _SETTLING_US // 2:
+        if planned_us > _SETTLING_US // 2:  # the default limit would leave little time to recover
             within = f'within="{show_duration(_whole_seconds(planned_us + _SETTLING_US))}"'
         return f"Call settle({within}) first{healing}"
+    # Otherwise suggest ``run_for``, until just after the last deadline.
     wait_us = max(deadlines, default=0) - world.now_us + 1
-    if len(deadlines) < len(pending):
+    if len(deadlines) < len(pending):  # some events have no deadline
         wait_us = max(wait_us, planned_us + _SETTLING_US)
     wait_us = _whole_seconds(wait_us)
     if endless:
         fault = endless[0]
-        if not any(ended(each, world.now_us + 1) for each in recording.faults):
+        if not any(ended(other, world.now_us + 1) for other in recording.faults):
             healing = ""  # ``heal()`` would do nothing
         healing += '. Only its own "until" can end a repeating fault'
-        # Stop in the middle between two periods of the fault, when the cluster is whole.
+        # Extend the wait to the middle between two periods of the fault, when it is inactive.
         assert fault.every is not None
         calm_us = (fault.begins_us() or 0) + ((fault.length_us() or 0) + fault.every) // 2
         until_calm_us = (calm_us - world.now_us - wait_us) % fault.every
@@ -148,7 +164,7 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
 
 
 def _last_planned_us(world: World, recording: Recording) -> int:
-    """A time by which all planned requests are sent, and all faults with known times are over."""
+    """Return a time by which all planned requests are sent, and all timed faults are over."""
     times_us = [recording.base.duration if world.submissions_ahead else world.now_us]
     times_us += [window.ends_us or 0 for window in world.faults.active]
     for fault in recording.faults:

@@ -1,4 +1,5 @@
-"""Tells a test that one of its calls or arguments has no effect."""
+"""Warns a test that one of its calls to the test kit, or an argument of that call, has no effect,
+so that the test checks less than it seems to."""
 
 from __future__ import annotations
 
@@ -6,5 +7,5 @@ from chainsim.support.advisories import Untested, advise
 
 
 def warn_untested(text: str) -> None:
-    """Warn with ``Untested`` at the line that called the kit. ``text`` includes the remedy."""
+    """Issue an ``Untested`` warning at the test's line. ``text`` should say how to fix the test."""
     advise(Untested(text))

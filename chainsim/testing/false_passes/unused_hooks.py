@@ -1,4 +1,9 @@
-"""Finds the methods of a replica's variant that are meant as hooks, but are never called."""
+"""Finds the methods of a user's replica class that are meant as hooks, but are never called.
+
+A *variant* is a user's subclass of a *shipped* replica (one that comes with chainsim). It changes
+the protocol by overriding *hooks*, the methods in ``HOOKS``. If a hook is misspelt, or its mixin is
+listed after the shipped class, a test would silently run the unchanged protocol.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,8 @@ def unused_hooks(variant: type) -> Iterator[str]:
         if hint := typing_hint(name, inherited):
             yield f"{variant.__name__}.{name} overrides no hook{hint}"
 
-    # If the user's classes do override a hook, a similar method of a mixin is likely its helper.
+    # Now the mixins. Compare their methods only with the hooks that the user has not overridden:
+    # a method whose name resembles an overridden hook is probably that hook's helper.
     unchanged = {}
     for hook in inherited:
         owner = next((base for base in variant.__mro__ if hook in vars(base)), None)
@@ -41,7 +47,8 @@ def _is_shipped(base: type) -> bool:
 
 
 def _remedy(base: type, name: str, method: FunctionType, unchanged: dict[str, type]) -> str:
-    """How to make a mixin's method one of the ``unchanged`` hooks; empty if it resembles none."""
+    """Return advice on making a mixin's method take effect as a hook, or "" if it resembles none.
+    ``unchanged`` maps each hook that is not overridden to the shipped class that defines it."""
     if getattr(method, "__isabstractmethod__", False):
         return ""
     if name in unchanged:
@@ -62,14 +69,14 @@ def _takes_arguments_of(method: FunctionType, hook: FunctionType) -> bool:
 
 
 def _may_be_called(name: str, variant: type) -> bool:
-    """Whether other code of the user names a method."""
+    """Whether other code of the user refers to the method ``name``, which is then in use."""
     for base in variant.__mro__:
         if _is_shipped(base):
             continue
         # A method of the same name only passes the call on to ``super()``.
         members = [member for key, member in vars(base).items() if key != name]
         if any(vars(base).get(name, base) is member for member in members):
-            return True  # it has a second name
+            return True  # the class also has the method under a second name
         module = inspect.getmodule(base)
         if module is not None and name not in HOOKS:  # a test may call a helper itself
             members += vars(module).values()
@@ -83,7 +90,7 @@ def _may_be_called(name: str, variant: type) -> bool:
 
 
 def _mentions(code: CodeType, name: str) -> bool:
-    """Whether a function, or one inside it, uses an attribute directly or through ``getattr``."""
+    """Whether ``code`` or a nested function uses the attribute ``name``, also by ``getattr``."""
     if name in code.co_names or ("getattr" in code.co_names and name in code.co_consts):
         return True
     return any(_mentions(inner, name) for inner in code.co_consts if isinstance(inner, CodeType))

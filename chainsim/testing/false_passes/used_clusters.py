@@ -1,6 +1,11 @@
-"""Follows the clusters that the running test uses, so that each is judged when the test ends."""
+"""Tracks the simulated clusters that the running test uses, to warn of oversights at its end.
 
-# ruff: noqa: SLF001 - tests do not call these methods of a cluster
+An *oversight* is something that a passing test has missed, such as an injected fault that touched
+nothing, or a violation of safety that no ``check()`` saw. The pytest plugin announces each test
+with ``begin``, and a cluster calls ``note`` whenever it runs.
+"""
+
+# ruff: noqa: SLF001 - these methods of a cluster are private to hide them from tests, not from us
 
 from __future__ import annotations
 
@@ -14,8 +19,8 @@ from chainsim.testing.failure_reports.kept_runs import Savable
 from chainsim.testing.false_passes.oversights import Oversight
 
 MAX_KEPT: Final = 16
-"""A test may make thousands of clusters in a loop. Only this many are kept alive to be judged at
-its end; one that was used earlier is judged when it leaves them."""
+"""The maximum number of clusters that are kept alive until the test ends, since a test may make
+thousands. Beyond that, the least recently used one is dropped, and only its oversights are kept."""
 
 
 class Used(Savable, Protocol):
@@ -25,13 +30,15 @@ class Used(Savable, Protocol):
 
 
 class _Test:
+    """The clusters of the running test."""
+
     def __init__(self, name: str) -> None:
         self.name: Final = name
         self.last: Used | None = None
         self.kept: Final[list[Used]] = []
-        """The latest clusters that are to be judged, in the order of their last use."""
+        """The latest clusters, in the order of their last use."""
         self.released: Final[dict[ReferenceType[Used], list[Oversight]]] = {}
-        """The oversights of the earlier clusters, as they stood when these were last used."""
+        """The oversights of the clusters that were dropped from ``kept``."""
 
 
 _test: _Test | None = None
@@ -40,7 +47,7 @@ if "PYTEST_CURRENT_TEST" in os.environ and "chainsim.pytest_plugin" in sys.modul
 
 
 def begin(test: str) -> None:
-    """Follow ``test`` from now on, or no test if it is empty."""
+    """Start tracking the test with the id ``test``, or stop tracking if the id is empty."""
     global _test  # noqa: PLW0603 - a process runs one test at a time
     if not test:
         _test = None
@@ -54,7 +61,7 @@ def note(cluster: Used) -> None:
         return
     forget(cluster)
     _test.last = cluster
-    if _is_drawn_example():  # drawn faults often do nothing
+    if _is_drawn_example():  # random faults often do nothing, which is no oversight
         return
     _test.kept.append(cluster)
     if len(_test.kept) > MAX_KEPT:
@@ -70,7 +77,7 @@ def _is_drawn_example() -> bool:
 
 
 def forget(cluster: Used) -> None:
-    """Stop following ``cluster``, until it is used again."""
+    """Stop tracking ``cluster``, until it is used again."""
     if _test is not None:
         _test.released.pop(ref(cluster), None)
         if cluster in _test.kept:
@@ -78,7 +85,7 @@ def forget(cluster: Used) -> None:
 
 
 def last() -> list[Savable]:
-    """The cluster that the running test used last, as a list of at most one."""
+    """Return the cluster that the running test used last, as a list of at most one."""
     return [] if _test is None or _test.last is None else [_test.last]
 
 
@@ -86,7 +93,7 @@ def warn_of_oversights() -> None:
     """Warn with ``Untested`` of what the running test has overlooked in any of its clusters."""
     if _test is None:
         return
-    oversights = [each for earlier in _test.released.values() for each in earlier]
+    oversights = [oversight for earlier in _test.released.values() for oversight in earlier]
     for cluster in _test.kept:
         oversights += cluster._overlooked()
     for place, text in oversights:

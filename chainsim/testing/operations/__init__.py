@@ -1,1 +1,2 @@
-"""The methods of ``Cluster``, in layers: queries, time, faults, and rules for messages."""
+"""The base classes of ``Cluster``, the simulated network that a test controls. Each builds on the
+previous one: ``queries``, ``time_operations``, ``fault_operations`` and ``message_rules``."""

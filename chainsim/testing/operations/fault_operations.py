@@ -1,4 +1,12 @@
-"""The methods of ``Cluster`` that inject and heal faults."""
+"""The methods with which a test injects faults into its simulated ``Cluster``, and heals them.
+
+    with c.isolate("r0"):
+        c.run_for("1s")
+
+Each fault is added both to the running simulation and to the *recording*, the scenario that replays
+the test. It begins in the next microsecond, because the current one has already run. A few kinds,
+such as ``add-validator``, are carried out as *verbs*: actions that send transactions to the ledger.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +42,7 @@ from scenarios.loading.stage4_warn.resent_messages import retransmission_note
 from scenarios.plan.node_names import NodeNames
 from scenarios.verbs.spec import Verb
 
+# The values of ``Injected.index`` for calls that added no fault to the scenario.
 _VERB: Final = -1
 _NOBODY: Final = -2
 _OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
@@ -45,8 +54,8 @@ class Injected(GivesHints):
     def __init__(self, cluster: FaultOperations, index: int) -> None:
         self._cluster: Final = cluster
         self.index: Final = index
-        """The fault's index in the scenario, as in trace records; -1 if it has become a verb,
-        and -2 if its list of nodes was empty."""
+        """The fault's index in the scenario, as in trace records. It is -1 if the fault was carried
+        out as a verb, and -2 if its list of nodes was empty."""
 
     def heal(self) -> None:
         """End the fault now; does nothing if it has already ended."""
@@ -61,6 +70,7 @@ class Injected(GivesHints):
         if error is None and not self._cluster.has_ended:  # a failed run is saved as it stood
             self.heal()
         elif self.index != _NOBODY and _is_cancellation(error):
+            # Remember the test's line, for a warning if the fault is still active at its end.
             self._cluster._oversights.cancelled[self.index] = caller()  # noqa: SLF001
 
 
@@ -69,7 +79,7 @@ class FaultOperations(TimeOperations):
 
     @abstractmethod
     def _send_verb(self, verb: Verb) -> None:
-        """Begin a verb now."""
+        """Send the transactions of a verb, beginning now."""
 
     def fault(self, kind: str, **fields: Any) -> Injected:
         """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``,
@@ -79,7 +89,7 @@ class FaultOperations(TimeOperations):
         it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
         ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
-        if kind not in FAULTS or not fields:
+        if kind not in FAULTS or not fields:  # ``kind`` may be a whole line of ``--fault``
             fields = fields_of_line(self._recording.whole(), str(kind), fields)
             kind = fields.pop("kind")
         if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
@@ -89,7 +99,9 @@ class FaultOperations(TimeOperations):
         if kind in VERB_OF:
             with as_wrong_use():
                 table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
-                if "admit" in table:  # Protocols are tested with a member that starts behind.
+                # Tests of a protocol want a member that starts behind, so don't let it catch up
+                # before it joins.
+                if "admit" in table:
                     table["at_once"] = True
                 self._send_verb(read_table(Verb, table, kind))
             return Injected(self, _VERB)
@@ -101,6 +113,7 @@ class FaultOperations(TimeOperations):
             fault = replace(fault, at=1)
         injected = self._inject(fault)
         if not self.has_ended:
+            # Remember the test's line, for a warning if the fault turns out to touch nothing.
             self._oversights.injected[injected.index] = caller()
         return injected
 
@@ -172,6 +185,8 @@ class FaultOperations(TimeOperations):
                 if index not in changes and not _is_over(faults[index], now_us):
                     name = kit_name(faults[index])
                     warn_untested(f"heal can't end the fault {name}: {_OWN_TIMING}")
+        # If the running simulation can't end a fault in place, it is rebuilt and replayed. That
+        # replay must repeat the past exactly, unless the new end changes which hosts a fault names.
         scheduler = self._simulation.world.faults
         changes_past = any(starmap(scheduler.changes_targets, changes.items()))
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
@@ -181,6 +196,7 @@ class FaultOperations(TimeOperations):
             self._run(now_us)
 
     def _faults_left_by_cancellation(self) -> Iterator[Oversight]:
+        """Yield a warning for each fault that is still active because trio cancelled its block."""
         for index, place in self._oversights.cancelled.items():
             fault = self._recording.faults[index]
             if not _is_over(fault, self.now_us):
@@ -192,18 +208,21 @@ class FaultOperations(TimeOperations):
                 yield place, text
 
     def _own_indices(self, injected: Sequence[object]) -> Sequence[int]:
+        """Return the indices of the given faults, skipping those that this cluster can't heal."""
         indices = []
-        for each in injected:
-            if not isinstance(each, Injected):
-                raise WrongUse(f"heal takes faults, not {each!r}: write f = c.crash(ID); c.heal(f)")
-            if each._cluster is not self:  # noqa: SLF001
+        for fault in injected:
+            if not isinstance(fault, Injected):
+                raise WrongUse(
+                    f"heal takes faults, not {fault!r}: write f = c.crash(ID); c.heal(f)"
+                )
+            if fault._cluster is not self:  # noqa: SLF001
                 warn_untested(
                     "heal ignores a fault of another cluster: call the fault's own heal()"
                 )
-            elif each.index == _VERB:
+            elif fault.index == _VERB:
                 warn_untested("heal can't undo a change of validators or licences")
-            elif each.index != _NOBODY:
-                indices.append(each.index)
+            elif fault.index != _NOBODY:
+                indices.append(fault.index)
         return indices
 
     def _can_heal(self, index: int) -> bool:
@@ -214,20 +233,22 @@ class FaultOperations(TimeOperations):
         return ended(fault, (fault.begins_us() or 0) + 1) is not None
 
     def _inject(self, *faults: Fault) -> Injected:
+        """Add faults to the recording and the simulation. Returns the handle of the last one."""
         self._begin_operation("a fault")
         for fault in faults:
             if note := retransmission_note(self._recording.base, fault):
                 advise(Advice(note))
         next_us = self._stepper.now_us + 1
-        known = self._recording.faults
+        recorded = self._recording.faults
+        # Some faults change the checks or the plan of the run, which must then be rebuilt.
         is_in_place = all(map(self._simulation.can_add, faults))
         if is_in_place:
             faults = tuple(counting_from(fault, next_us) for fault in faults)
-        known.extend(faults)
+        recorded.extend(faults)
         try:
             self._check_not_attackers(self._recording.senders())
         except WrongUse:
-            del known[-len(faults) :]
+            del recorded[-len(faults) :]
             raise
         if is_in_place:
             self._simulation.world.add_faults(faults)
@@ -236,7 +257,7 @@ class FaultOperations(TimeOperations):
             self._stepper.rebuild()
         if any(fault.begins_us() == next_us for fault in faults):
             self._run(next_us)
-        return Injected(self, len(known) - 1)
+        return Injected(self, len(recorded) - 1)
 
     def _check_not_attackers(self, senders: Set[str]) -> None:
         """Raise ``WrongUse`` if one of the honest ``senders`` is also an attacking client."""
@@ -259,7 +280,9 @@ def _is_cancellation(error: BaseException | None) -> bool:
 
 def _is_over(fault: Fault, now_us: int) -> bool:
     """Whether a fault's own times say that it has ended."""
-    end_us, length_us = fault.at if fault.ENDS_THEN else fault.until, fault.length_us()
+    # A kind of fault with ``ENDS_THEN`` begins at time 0, and its ``at`` is its end.
+    end_us = fault.at if fault.ENDS_THEN else fault.until
+    length_us = fault.length_us()
     if fault.at is not None and length_us is not None and fault.every is None:
         end_us = fault.at + length_us
     return end_us is not None and end_us <= now_us

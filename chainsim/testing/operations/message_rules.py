@@ -1,4 +1,9 @@
-"""The methods of ``Cluster`` that act on selected messages."""
+"""The methods with which a test drops, holds or delays messages in its simulated ``Cluster``.
+
+``c.drop("prepare", to="r3")`` and the like all inject a fault of the kind ``mangle``. A test may
+also select messages with a function. A saved scenario can't contain that function, so it lists the
+function's *picks*: the ordinal numbers of the chosen messages among those that match the fault.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,8 @@ MessageFilter = str | tuple[str, ...] | list[str] | Callable[[MessageRow], objec
 
 
 def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
-    """Let ``delay`` be called like ``drop``, although its released signature begins with ``by``."""
+    """Let ``delay("commit", by="20ms")`` work like ``drop("commit")``, although the first parameter
+    of ``delay`` is ``by``, and must stay so for compatibility."""
 
     @wraps(delay)
     def call(self: MessageRules, *arguments: Any, **fields: Any) -> Injected:
@@ -33,7 +39,7 @@ def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injec
 
 
 class MessageRules(FaultOperations):
-    """Short forms of the fault ``mangle``."""
+    """Adds ``mangle``, the general fault for messages, and its short forms such as ``drop``."""
 
     def drop(self, types: MessageFilter = (), **fields: Any) -> Injected:
         """Drop messages of one or several ``types``. The other filters are ``from_``, ``to``,
@@ -73,6 +79,7 @@ class MessageRules(FaultOperations):
             types = fields.pop("type")
         if not callable(types) or isinstance(types, type):
             return self.fault("mangle", type=types, **fields)
+        # The filter is a function. Register it under the index that the new fault will get.
         index = len(self._recording.faults)
         self._stepper.choosers[index] = self._chooser(index, types)
         try:
@@ -110,9 +117,11 @@ class MessageRules(FaultOperations):
             # Some operations replay the run. The function may have state, so it isn't asked again.
             if number > last_asked:
                 last_asked = number
+                # The first two items of a message's identity are the indices of its hosts.
                 sender, receiver = (self._simulation.world.hosts[end].id for end in identity[:2])
                 row = message_row(now_us, sender, receiver, message, "sent")
-                if self._predicates.ends_run(partial(ask, number, row)):  # it has raised
+                # ``ask`` returns None, so the run ends only if the test's function has raised.
+                if self._predicates.ends_run(partial(ask, number, row)):
                     self._stepper.stop_after(now_us)
             return number in picks.get(index, ())
 

@@ -1,4 +1,9 @@
-"""The methods of ``Cluster`` that advance virtual time."""
+"""The methods with which a test advances the virtual time of its simulated ``Cluster``.
+
+Time passes only inside these calls. The simulation emits a *trace* of records, and ``run_until``
+sets a *watch*: a predicate on those records, which the stepper clears when it is met. A *milestone*
+is a record of progress, such as an executed block, as opposed to the record of a message.
+"""
 
 from __future__ import annotations
 
@@ -38,8 +43,11 @@ from scenarios.tables.expect_spec import ExpectMetric
 class TimeOperations(Readings, ABC):
     """Runs the simulation for a duration, or until something happens."""
 
+    # ``Cluster`` sets these attributes, and implements the abstract methods.
     has_ended: bool
+    """Whether ``run`` has taken the scenario to its end."""
     cut_short: bool
+    """Whether a time-out or an interrupt has stopped the simulation."""
     unmet_limits: dict[ExpectMetric, ExpectationLine]
     failed_invariants: list[str]
     _recording: Recording
@@ -54,19 +62,19 @@ class TimeOperations(Readings, ABC):
 
     @abstractmethod
     def reproduces(self) -> bool:
-        """Whether running ``scenario`` gives this run's digest."""
+        """Whether running ``scenario`` gives this run's digest (the hash of its trace)."""
 
     @abstractmethod
     def _overlooked(self) -> list[Oversight]:
-        """The warnings that the cluster would get if the test ended now."""
+        """Return the warnings that the cluster would get if the test ended now."""
 
     @abstractmethod
     def _breaks_invariant(self, now_us: int) -> bool:
-        """Whether a predicate of ``always`` fails."""
+        """Whether one of the invariants that the test gave to ``always`` is false."""
 
     @abstractmethod
     def _not_reached(self, what: str, within_us: int) -> AssertionError:
-        """The failure of a wait that timed out."""
+        """Return the error for a wait that timed out."""
 
     def run_for(self, duration: Duration) -> None:
         """Advance virtual time by ``duration``."""
@@ -130,6 +138,7 @@ class TimeOperations(Readings, ABC):
         raise error
 
     def _run_to_condition(self, condition: Callable[[Self], bool], within_us: int) -> None:
+        """Run until ``condition`` holds. It is tested at each record and after each event."""
         require_function(condition)
         until_us = self.now_us + within_us
         self._boot()
@@ -137,12 +146,12 @@ class TimeOperations(Readings, ABC):
         if holds():
             return
         stepper = self._stepper
-        recorded = self._standing()
+        recorded = self._standing()  # the validators' heights and views at the last milestone
 
         def holds_between_milestones() -> bool:
-            # A process has a new height or view before the trace does, but a test that has waited
-            # for one goes on to read the trace. So these, and all that follows from them, count
-            # only from the next milestone.
+            # A node has a new height or view a little before the trace records it. A test that has
+            # waited for one goes on to read the trace, and expects to find it there. So the
+            # condition is first shown the heights and views of the last milestone.
             self._shown = recorded
             stepper.ledgers_read.clear()
             try:
@@ -151,10 +160,12 @@ class TimeOperations(Readings, ABC):
                 self._shown = None
             if not is_met or self._predicates.has_error:
                 return is_met
+            # It held for the recorded state. It must also hold for the present one.
             present = self._standing()
             if present == recorded:
                 return True
-            # A ledger can't show an earlier height, so a condition that read a newer one waits.
+            # A ledger can't show an earlier height. If the condition has read one that is ahead of
+            # the trace, it must wait for the next milestone.
             if any(present.height(node) != recorded.height(node) for node in stepper.ledgers_read):
                 return False
             return self._predicates.ends_run(holds)
@@ -168,7 +179,7 @@ class TimeOperations(Readings, ABC):
             return self._predicates.ends_run(holds)
 
         def holds_after_event(now_us: int) -> bool:
-            if stepper.watch is None:  # it has held, and the microsecond is being completed
+            if stepper.watch is None:  # already met; the rest of the microsecond is being run
                 return False
             stepper.now_us = now_us
             if holds_between_milestones():
@@ -181,7 +192,8 @@ class TimeOperations(Readings, ABC):
     def _run_to_record(
         self, watch: Callable[[Record], bool], until_us: int, *observers: Callable[[int], bool]
     ) -> bool:
-        """Run until ``watch`` accepts a record. Returns False if none came by ``until_us``."""
+        """Run until ``watch`` accepts a record. Returns False if none came by ``until_us``. The
+        ``observers`` are called after each event, and stop the run by returning True."""
         self._stepper.watch = watch
         try:
             self._run(until_us, observers=observers)
@@ -203,13 +215,11 @@ class TimeOperations(Readings, ABC):
     def _wait_for_disks(self, until_us: int) -> bool:
         """Run until the executed blocks are durable, because ``history`` has only those. Returns
         False if that takes longer than ``until_us``."""
-        world, executed, durable = (
-            self._simulation.world,
-            self.heights,
-            self._stepper.history.heights,
-        )
+        world = self._simulation.world
+        executed, durable = self.heights, self._stepper.history.heights
 
         def are_stored() -> bool:
+            # Only a host that is still busy, and not paused, is going to store anything more.
             return all(
                 durable.get(host.id, 0) >= executed.get(host.id, 0)
                 for host in self._running()
@@ -229,12 +239,13 @@ class TimeOperations(Readings, ABC):
         return guarded_run(result)
 
     def _begin_operation(self, name: str) -> None:
+        """Raise if a predicate calls the operation ``name``, and warn if the run is over."""
         self._predicates.refuse_operation()
         if self.has_ended:
             warn_untested(f"{name} does nothing after run(): use run_for or settle until then")
 
     def _boot(self) -> None:
-        """Start the nodes, unless an operation has done so."""
+        """Start the nodes, unless an earlier call has done so. Until then, the time is negative."""
         if self._stepper.now_us < 0:
             self._run(0)
 
@@ -244,11 +255,13 @@ class TimeOperations(Readings, ABC):
         stop: Callable[[], bool] | None = None,
         observers: Sequence[Callable[[int], bool]] = (),
     ) -> None:
+        """Advance to ``until_us``, or until ``stop`` or an observer returns True."""
         self._predicates.refuse_operation()
+        # Earlier verdicts no longer describe the run once it goes on.
         self.unmet_limits = {}
         self._oversights.result = None
         used_clusters.note(self)
-        black_box.keep(self._recording, until_us)
+        black_box.keep(self._recording, until_us)  # saves the run even if this process is killed
         if self._invariants:
             observers = (self._breaks_invariant, *observers)
         try:

@@ -1,1 +1,2 @@
-"""The parties of a cluster, with the interface that a deployed party has."""
+"""Lets a test act as a party (a bank, an investor or an authority) in its simulated cluster, with
+the same interface that a party has on a network of real nodes."""

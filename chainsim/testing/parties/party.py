@@ -1,4 +1,15 @@
-"""The parties of a cluster, with the interface of ``chainsim.Party`` and the verbs."""
+"""Lets a test act as a *party* (a bank, an investor or an authority) in its simulated cluster.
+
+    result = bank.pay("5 PKR", to="dealer-b")
+
+``SimulatedParty`` has the interface that ``chainsim.Party`` has on real nodes, plus the *verbs*:
+actions such as ``pay`` or ``issue``, each of which sends all the transactions that it needs. A call
+runs the simulation until it has a result, whereas ``Sender`` has the same calls without waiting.
+Both pass their work to a ``PartySession``.
+
+An *entry node* is a node through which a party sends. A *reference* is the sender's own name for a
+transaction, which makes it safe to send again. A *series* is one issue of an asset, such as a bond.
+"""
 
 from __future__ import annotations
 
@@ -50,12 +61,16 @@ class Controls(NamedTuple):
     """The operations of a ``Cluster`` that its parties need, and that tests don't see."""
 
     stepper: Stepper
+    """Advances the simulation, and holds its history."""
     send: Callable[[str, Transaction, tuple[str, ...], str], Ticket]
+    """Submits a transaction, given the party, the transaction, its co-signers and an entry node."""
     send_verb: Callable[[Verb], None]
     entry_node: Callable[[str | None], str]
     run_to_answer: Callable[[int], None]
+    """Runs until the given time, or until a client gets a result or gives up."""
     run_for: Callable[[int], None]
     not_reached: Callable[[str, int], Exception]
+    """Returns the error for a wait that timed out."""
 
 
 class PartySession:
@@ -70,6 +85,7 @@ class PartySession:
         """The requests of the party's last call."""
 
     def verb(self, via: str | None, **fields: object) -> Pending:
+        """Send the verb that ``fields`` describe, as they would in a scenario file."""
         fields["via"] = self.cluster.entry_node(via) or None
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
@@ -117,7 +133,8 @@ class PartySession:
     ) -> Iterator[Sequence[Pending]]:
         start = 0
         for index, order in enumerate(batch):
-            # As on real nodes, only transfers overlap: anything else may need the lines above it.
+            # As on real nodes, only consecutive transfers are sent together. Any other transaction
+            # may depend on the earlier ones.
             if index and not (_is_transfer(batch[index - 1]) and _is_transfer(order)):
                 yield requests[start:index]
                 start = index
@@ -140,7 +157,8 @@ class PartySession:
         return PendingTransaction(self._stepper, text, ticket, signed, order.relative)
 
     def _check_registered(self) -> None:
-        """Validators don't answer a stranger, which would look like a stall of the network."""
+        """Raise ``WrongUse`` if the party is not on the ledger yet. Validators would ignore its
+        requests, which would look like a stall of the network."""
         if self.party in self._genesis.roles:
             return
         validator = self._stepper.most_advanced()
@@ -171,6 +189,7 @@ class PartySession:
         return Balance(account, answer.height, answer.holdings, assets)
 
     def receipt(self, key: str | int) -> Lookup:
+        """Look up the result of one of the party's requests, by reference or by request number."""
         from chainsim.processes.deployed import queries
         from chainsim.processes.deployed.reading import Lookup
 
@@ -178,23 +197,28 @@ class PartySession:
         answer, history = self._ask("receipt", subject), self._stepper.history
         verb = self._stepper.recording.referenced(self.party, subject)
         if verb and not verb.verb.is_payment:
-            # One transaction has the reference, but only the outcome says what the verb did.
+            # Only one of a verb's transactions carries its reference, so return the outcome of the
+            # whole verb instead of that transaction's receipt.
             if verb.outcome is None:
                 return Lookup(answer.height, None)
             return Lookup(
                 answer.height, guarded(verb_result(self._stepper, verb)), found_by="reference"
             )
-        first = answer.receipt
-        if first is None or (isinstance(key, str) and not first.content):
+        # A receipt has a ``content`` only if it was found by its reference.
+        receipt = answer.receipt
+        if receipt is None or (isinstance(key, str) and not receipt.content):
             return Lookup(answer.height, None)
-        result = replace(outcomes.result_from(first), reference=str(key) if first.content else "")
-        if transaction := history.transaction(self.party, first.number):
+        result = replace(
+            outcomes.result_from(receipt), reference=str(key) if receipt.content else ""
+        )
+        if transaction := history.transaction(self.party, receipt.number):
             sent = Submission(0, self.party, transaction.type, transaction.encode())
             result = readable(self._stepper, outcomes.named(result, transaction), sent)
-        queued = history.payments.get((self.party, first.number), "")
+        # If the request has queued a payment, also report that payment's present status.
+        queued = history.payments.get((self.party, receipt.number), "")
         payment = self._validator().ledger.get(PAYMENT, queued)
         state = queries.PaymentState(payment.id, payment.status) if payment else None
-        found_by: FoundBy = "reference" if first.content else "number"
+        found_by: FoundBy = "reference" if receipt.content else "number"
         return Lookup(answer.height, guarded(result), payment=state, found_by=found_by)
 
     def statement(self, after: str | None, account: str | None) -> StatementPage:
@@ -225,6 +249,7 @@ class PartySession:
 
 
 def _signed(order: orders.Order) -> bytes:
+    """Return the encoded transaction that the client will sign, including its reference."""
     return outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
 
 
@@ -233,9 +258,13 @@ def _is_transfer(order: orders.Order) -> bool:
 
 
 class Business(GivesHints, Generic[R]):
-    """The calls that send something. ``to`` names a party or an account, and amounts are written
-    as in scenario files. Wrong input raises ``WrongUse`` before anything is sent. ``via`` is the
-    only entry node of all transactions of a call, whichever party sends them."""
+    """The calls with which a party sends transactions. ``R`` is their return type: a result, or a
+    handle of the pending request.
+
+    ``to`` names a party or an account, and amounts are written as in scenario files. Wrong input
+    raises ``WrongUse`` before anything is sent. With ``via``, all transactions of a call go through
+    that entry node, even those that other parties send for it.
+    """
 
     def __init__(self, session: PartySession, timeout_us: int | None = None) -> None:
         self._session: Final = session
@@ -248,6 +277,7 @@ class Business(GivesHints, Generic[R]):
             return refuse_unknown(self, name, PARTY_GROUPS)
 
     def _call(self, send: Callable[[], Pending]) -> R:
+        """Call ``send``. The subclass decides whether to wait for the result."""
         raise NotImplementedError
 
     def _verb(self, via: str | None, **fields: object) -> R:
@@ -398,7 +428,7 @@ class Business(GivesHints, Generic[R]):
 
 
 class Sender(Business[Pending]):
-    """Sends without waiting. Calling it is short for ``submit``."""
+    """A party whose calls return without waiting. Calling this object is short for ``submit``."""
 
     def _call(self, send: Callable[[], Pending]) -> Pending:
         return send()
@@ -408,7 +438,8 @@ class Sender(Business[Pending]):
 
 
 class SimulatedParty(Business[Result]):
-    """Each call runs the cluster until it is done. After a time-out, ``code`` is None."""
+    """A party whose calls run the cluster until they have a result. After a time-out, the result's
+    ``code`` is None."""
 
     def _call(self, send: Callable[[], Pending]) -> Result:
         return self.wait(send())[0]

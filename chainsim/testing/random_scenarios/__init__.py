@@ -1,1 +1,2 @@
-"""Generates random scenarios whose correct verdict is known. Start at ``generator``."""
+"""Generates random scenarios for property tests. For each, it is known whether a correct protocol
+must stay safe and live. Start reading at ``generator``."""

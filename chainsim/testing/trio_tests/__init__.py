@@ -1,1 +1,2 @@
-"""Runs a cluster on trio's clock, for tests whose own tasks await the simulated parties."""
+"""Support for asynchronous tests: runs a simulated cluster on trio's clock, so that a test's own
+tasks can await the payments and queries of simulated parties, such as banks."""

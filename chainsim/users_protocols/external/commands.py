@@ -1,7 +1,11 @@
 """Tracks which external protocol commands may be started, and pools their idle processes.
 
+An *external protocol* is a user's consensus protocol that runs as a child process (``Child``). A
+scenario names it by its command, as in ``exec:node protocol.js``. In a first exchange, the
+*handshake*, the process answers hello with its properties, which are then added to that name.
+
 Only the caller can allow a command, on the command line or in Python. A command in a scenario file
-or run folder merely records what ran; it is never started without that permission.
+or saved run merely records what ran; it is never started without that permission.
 """
 
 from __future__ import annotations
@@ -25,12 +29,14 @@ from scenarios.syntax.overrides import parse_setting
 T = TypeVar("T")
 
 PATH: Final = "consensus.protocol"
+"""The field of a scenario that names its protocol."""
 
 _allowed: Final[set[str]] = set()
 _idle: Final[dict[str, Child]] = {}
 """At most one child per command that the next run can use."""
 _blocks: Final[list[frozenset[str]]] = []
-"""For each open ``temporary_permissions``, the commands allowed before the first of them."""
+"""One entry for each open ``temporary_permissions`` block. All entries are the same: the commands
+that were allowed before the first block began."""
 _lock: Final = Lock()
 
 
@@ -50,19 +56,20 @@ def temporary_permissions() -> Iterator[None]:
     finally:
         with _lock:
             before = _blocks.pop()
-            for command in () if _blocks else _allowed - before:
-                _allowed.remove(command)
-                if command in _idle:
-                    _idle.pop(command).close()
+            if not _blocks:
+                for command in _allowed - before:
+                    _allowed.remove(command)
+                    if command in _idle:
+                        _idle.pop(command).close()
 
 
 def allowed() -> tuple[str, ...]:
-    """The commands allowed so far."""
+    """Return the commands that are allowed so far."""
     return tuple(sorted(_allowed))
 
 
 def call_allowing(commands: Iterable[str], call: Callable[..., T], /, *args: Any, **kw: Any) -> T:
-    """Run a worker's task with the commands that its parent allows."""
+    """Allow ``commands`` and then run ``call``. Worker processes get their permissions this way."""
     allow(*commands)
     return call(*args, **kw)
 
@@ -91,7 +98,8 @@ def require_allowed(protocol: str) -> None:
 
 
 def require_internal(protocol: str, feature: str) -> None:
-    """Raise ``Refused`` if the protocol is external, since ``feature`` can't work with it."""
+    """Raise ``Refused`` if the protocol is a user's command or ``Node`` class. Called by a
+    ``feature`` that can't work with those."""
     if is_external(protocol):
         what = "a chainsim.Node" if command_of(protocol) is None else "an external protocol"
         raise Refused(
@@ -100,7 +108,8 @@ def require_internal(protocol: str, feature: str) -> None:
 
 
 def flag(protocol: str) -> str:
-    """The `` --exec COMMAND`` to append to a suggested command; empty for built-in protocols."""
+    """Return `` --exec COMMAND``, to be appended to a chainsim command line that is suggested to
+    the user; empty if the protocol needs no command."""
     command = command_of(protocol)
     return "" if command is None else f" --exec {shell.quote(command)}"
 
@@ -120,22 +129,24 @@ def setting(command: str) -> str:
 
 
 def cpu_ns() -> int:
-    """The CPU time that this process's children have used; call it between runs."""
+    """Return the CPU time of all child processes, ended or idle. Call this between runs, because
+    a child that a run is using is not counted."""
     return wall_clock.children_cpu_ns() + sum(child.cpu_ns() for child in list(_idle.values()))
 
 
 def resolved(overrides: Iterable[str]) -> list[str]:
-    """Allow and start each external protocol in ``overrides``, and add what it declares."""
-    done = []
+    """Return the ``PATH=VALUE`` overrides, with ``setting(command)`` in place of each one that
+    selects an external protocol. That allows and starts its command."""
+    results = []
     for override in map(parse_setting, overrides):
         command = None
         if override.field == PATH:
             value = override.value
-            with suppress(tomllib.TOMLDecodeError):
+            with suppress(tomllib.TOMLDecodeError):  # the value may or may not be a quoted string
                 value = str(tomllib.loads(f"value = {value}")["value"])
             command = command_of(value)
-        done.append(override.text if command is None else setting(command))
-    return done
+        results.append(override.text if command is None else setting(command))
+    return results
 
 
 def resolved_name(protocol: str) -> str:
@@ -146,12 +157,12 @@ def resolved_name(protocol: str) -> str:
 
 
 def declared_name(child: Child) -> str:
-    """A protocol name that encodes the child's command and what it declared in its handshake."""
+    """Return the protocol name that encodes a child's command and its answer to hello."""
     return name_with(child.command, child.greeting)
 
 
 def name_with(command: str, hello: wire.Greeting) -> str:
-    """A protocol name that encodes a command and an answer to hello."""
+    """Return the protocol name that encodes a command and the answer ``hello``."""
     has_disk = "diskless" not in hello.features
     return name_of(
         command, hello.fault_model, hello.links, hello.progress_us, hello.resilience, has_disk
@@ -167,8 +178,10 @@ def acquire(protocol: str, *, fresh: bool = False) -> Child:
     if child is None or not _reset(child):
         child = Child(command)
     if declared_name(child) != protocol:
-        now = declared_name(child).partition(":")[0]
-        child.fail("misuse", f"declares {now}, but the scenario has {protocol.partition(':')[0]}")
+        declared = declared_name(child).partition(":")[0]
+        child.fail(
+            "misuse", f"declares {declared}, but the scenario has {protocol.partition(':')[0]}"
+        )
     child.is_fresh = False
     return child
 
@@ -183,6 +196,8 @@ def release(child: Child) -> None:
 def _reset(child: Child) -> bool:
     """Reset an idle child process for a new run; end it if the reset fails."""
     with suppress(ChildFailure):
+        # A fresh child has served no run, and needs no reset. Any other must answer with no
+        # effects.
         if child.is_idle() and (
             child.is_fresh
             or not child.decode(wire.EFFECTS, child.exchange(wire.ENCODER.encode(wire.Reset())))

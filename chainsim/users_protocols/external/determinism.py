@@ -1,6 +1,11 @@
-"""Checks that new objects of a ``Node`` class answer a run's events as the first ones did.
+"""Checks that a user's consensus protocol, a subclass of ``Node``, is deterministic.
 
-Run as a module, it answers the events on standard input for ``check_in_new_process``.
+A run's events are given to new objects of the class, which must answer with the same effects as the
+first ones did. ``check_in_process`` does so in this process. ``check_in_new_process`` does so in a
+new one, which reveals a dependence on Python's random hash seed, such as a loop over a set. That
+process runs this file as a module, and gets the events on standard input.
+
+Events and answers are lines of JSON, and an ``ObjectHost`` passes them to the objects of one run.
 """
 
 from __future__ import annotations
@@ -24,6 +29,7 @@ from chainsim.users_protocols.external.wire import without_notes
 from scenarios.support import shell
 
 Transcript = Sequence[tuple[bytes, bytes]]
+"""Each event of a run, with the node's answer."""
 
 NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
 """Set in the new process, so that a module that runs a scenario on import starts no further one."""
@@ -34,12 +40,12 @@ _ACTS_DIFFERENTLY: Final = (
 
 
 class _NotRepeated(Exception):
-    """No new process repeated the whole run. The text is a clause that says why."""
+    """The run couldn't be repeated in a new process. The text is a clause that says why."""
 
 
 def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
-    """Repeat the events one node after another, which also reveals state that nodes share.
-    Raises ``ChildFailure``."""
+    """Repeat the events of the host ``first``, one node after another. That differs from the order
+    of the run, and so also reveals state that nodes share. Raises ``ChildFailure``."""
     second = ObjectHost(first.protocol, first.codec)
     with _unobserved():
         for line, answer in sorted(transcript, key=lambda pair: -EVENT.decode(pair[0]).instance):
@@ -51,8 +57,11 @@ def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
 
 
 def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
-    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``. If
-    no new process can repeat them all, it warns with ``Untested`` and returns the reason."""
+    """Repeat the events in a new Python process, as a later replay of the run would.
+
+    Raises ``ChildFailure`` if the protocol is not deterministic. If the check is impossible, this
+    warns with ``Untested`` and returns the reason; otherwise it returns "".
+    """
     if NESTED_VARIABLE in os.environ or not transcript:
         return ""
     try:
@@ -65,14 +74,17 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
 
 
 def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
+    """Raise ``ChildFailure`` if two new processes disagree, and ``_NotRepeated`` if they agree with
+    each other but not with the transcript."""
     lines = [line for line, _ in transcript]
     original = [answer for _, answer in transcript]
-    own_seed = fixed()
+    own_seed = fixed()  # this process's PYTHONHASHSEED; None if it is random
     first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
     if own_seed is not None and first == original:
         return
-    # Only two new processes give a verdict that repeats: a test may have patched the class here,
-    # and a random hash seed often orders a small set as the first process did.
+    # Compare two new processes with different hash seeds, so that the verdict is reproducible. A
+    # comparison with this process would not be: a test may have patched the class here, and a
+    # random hash seed often orders a small set just as the new process did.
     second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
     advice = (
         "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
@@ -96,6 +108,7 @@ def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
 
 
 def _is_same(answer: bytes, again: bytes) -> bool:
+    """Whether two answers are equal, apart from notes, which don't affect a run."""
     return answer == again or without_notes(answer) == without_notes(again)
 
 
@@ -107,7 +120,8 @@ def _compare(host: ObjectHost, line: bytes, answer: bytes, again: bytes, advice:
 
 
 def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -> list[bytes]:
-    """The answers up to the process's first failure. Raises ``_NotRepeated`` if there are none."""
+    """Return a new process's answers to the events ``lines``, up to its first failure. Raises
+    ``_NotRepeated`` if there are none."""
     if protocol.startswith("__"):  # such as __main__, which is another module in each process
         raise _NotRepeated(_NOT_IMPORTABLE)
     variables = {NESTED_VARIABLE: "1", "PYTHONHASHSEED": str(hash_seed)}
@@ -124,7 +138,7 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
         raise _NotRepeated("that took too long. Raise CHAINSIM_EXEC_TIMEOUT") from None
     except OSError as error:
         raise _NotRepeated(f"Python did not start: {error}") from None
-    # The author's code may have written to the descriptor itself.
+    # The user's code may also write to standard output, so each answer has a prefix.
     prefix = NESTED_VARIABLE.encode()
     printed = done.stdout.split(b"\n")[:-1]
     answers = [line.partition(prefix)[2] for line in printed if prefix in line]
@@ -135,7 +149,7 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
 
 @contextmanager
 def _unobserved() -> Iterator[None]:
-    """Silence ``print`` and ``breakpoint``, which the author has already seen once."""
+    """Silence ``print`` and ``breakpoint``, which the user has already seen in the real run."""
     hook = sys.breakpointhook
     sys.breakpointhook = lambda *_args, **_options: None
     try:
@@ -146,6 +160,7 @@ def _unobserved() -> Iterator[None]:
 
 
 def _answer_standard_input(protocol: str) -> None:
+    """Answer each event on standard input. This is the main function of the new process."""
     lines = sys.stdin.buffer.readlines()
     output = sys.stdout.buffer
     with _unobserved():

@@ -1,9 +1,15 @@
-"""Chooses the fields of a ``Node``'s messages that an attacker may forge, and keeps their types.
+"""Chooses the fields of a user's messages that a simulated attacker may forge, and rejects
+forgeries of the wrong type. The user's protocol is a Python subclass of ``Node``.
 
-The attacker (the behaviour ``alter-messages``) sees only JSON, and swaps values among fields
-of one name. A real receiver's parser would reject a value of the wrong type, so ``Grammar`` does.
-It learns the types from the run's true messages, because annotations may be missing or wrong, and
-don't tell a token from a hash.
+The attacker (the behaviour ``alter-messages``) sees a message only as a *document*: its JSON form
+(see ``values.py``), in which the *mark* "@" introduces the name of a class or collection. It swaps
+values among fields of the same name. ``Fields`` lists those *mutable* fields. It leaves out
+*signers*, the fields whose node ids stand for signatures, and the inside of *certificates*, which
+are collections of signed votes. A ``Layout`` recognises both.
+
+A real receiver's parser would reject a value of the wrong type, so ``Grammar`` does. It learns the
+types from the run's genuine messages, because annotations may be missing or wrong, and don't tell
+a *token* (a string that stands for a batch of requests) from a hash.
 """
 
 from __future__ import annotations
@@ -28,16 +34,18 @@ Mutable = Iterable[Key] | Mapping[str, Key | Sequence[Key]]
 
 KIND_FIELDS: Final = ("kind", "type")
 MAX_FIELDS: Final = 24
-"""The number of a message's fields, outermost first, after which nested ones aren't listed."""
+"""Once this many of a message's fields are listed, no further nested ones are added."""
 SHORT_TUPLE: Final = 4
-"""Up to this length, each item of a tuple is a field. Of other collections, the last item is."""
+"""Each item of a tuple up to this length is a field. In other collections, only the last item
+is."""
 MAX_UNREAD_BYTES: Final = 1 << 25
-"""The total size up to which true messages are kept until a forgery needs their types."""
+"""The maximum total size of the genuine messages whose types have not been analysed yet."""
 _NOT_IN_LABEL: Final = re.compile(r"[^A-Za-z0-9_./+-]")
 
 
 def kind_of(document: Any) -> str | None:
-    """The name of a message's class, or the word that says what plain data is."""
+    """Return the name of a message's class. For plain data, return its ``kind``, its ``type`` or
+    its first item, if that is a string."""
     if mark := mark_of(document):
         document = document[mark]
     members = parts(document)
@@ -48,10 +56,12 @@ def kind_of(document: Any) -> str | None:
 
 
 def _label(text: str) -> str:
+    """Make a name fit the characters and length that ``wire.Kind`` allows."""
     return _NOT_IN_LABEL.sub("_", text)[-wire.MAX_KIND :]
 
 
 def _field_name(key: Key) -> str:
+    """Remove the mark of a collection from a key: "voters@set" becomes "voters"."""
     return str(key).partition(MARK)[0]
 
 
@@ -65,26 +75,29 @@ class Fields:
         self.signer_keys: Final = tuple(layout.keys)
 
     def of(self, document: Any, listed: Mutable | None) -> dict[str, Path]:
-        """The name and path of each mutable field. Raises ``ValueError``."""
+        """Return the name and path of each mutable field, breadth first. ``listed`` has the fields
+        that the protocol has named, if any. Raises ``ValueError``."""
         self._check_signers(document)
         waiting = deque(self._outermost(document, listed))
-        found: dict[str, Path] = {}
+        paths: dict[str, Path] = {}
         while waiting:
             name, path, value = waiting.popleft()
             if mark := mark_of(value):
                 path += (mark,)
                 value = value[mark]
-            # Equal names change alike in all messages, so a name is as short as possible.
-            if name in found:
+            # The attacker swaps values among equal names, so short names give it more choice. The
+            # full path is used only if the short name is taken.
+            if name in paths:
                 name = ".".join(
                     filter(None, (_field_name(key) for key in path if type(key) is str))
                 )
-            found.setdefault(_label(name), path)
-            if len(found) < MAX_FIELDS and self._is_own(path[-1], value):
+            paths.setdefault(_label(name), path)
+            if len(paths) < MAX_FIELDS and self._may_alter_parts(path[-1], value):
                 waiting += self._inside(name, path, value)
-        return found
+        return paths
 
     def _outermost(self, document: Any, listed: Mutable | None) -> list[tuple[str, Path, Any]]:
+        """Return (name, path, value) for the listed fields, or else for the top-level ones."""
         if isinstance(listed, Mapping):
             return [(name, *_located(document, path)) for name, path in listed.items()]
         if listed is not None:
@@ -98,8 +111,9 @@ class Fields:
         return list(self._inside("", (), document))
 
     def _inside(self, name: str, path: Path, value: Any) -> Iterator[tuple[str, Path, Any]]:
+        """Yield (name, path, value) for the direct parts of ``value`` that may be forged."""
         members = parts(value)
-        if MARK in members:
+        if MARK in members:  # an object of a class
             derived = _derived_fields(self._codec.classes[value[MARK]])
             fixed = (MARK, *KIND_FIELDS, *derived, self._layout.signer_key(value))
             for key, part in members.items():
@@ -112,7 +126,7 @@ class Fields:
             key = next(reversed(members))
             yield f"{name}.last", (*path, key), members[key]
 
-    def _is_own(self, key: Key, value: Any) -> bool:
+    def _may_alter_parts(self, key: Key, value: Any) -> bool:
         """Whether the sender can change parts of ``value`` without breaking a signature."""
         members = parts(value)
         if not members or self._layout.entries(key, value):
@@ -121,7 +135,8 @@ class Fields:
         return all(members[key] == self._sender for key in named)
 
     def _check_signers(self, document: Any) -> None:
-        """Refuse signers that the attacker wouldn't recognise, and so would forge."""
+        """Raise ``ValueError`` if a signer field holds something that the attacker wouldn't
+        recognise as signers, and so would forge."""
         layout = self._layout
         for holder in containers(document) if layout.keys else ():
             for key, value in holder.items() if type(holder) is dict else ():
@@ -137,7 +152,7 @@ class Fields:
 
 
 def _is_uniform(path: Path, items: list[Any]) -> bool:
-    """Whether a JSON list is a sequence of like things, and not a tuple such as (round, id)."""
+    """Whether a JSON list is a collection of similar items, and not a tuple such as (round, id)."""
     if path and MARK in str(path[-1]):
         return True
     classes = {parts(item).get(MARK) for item in items}
@@ -145,7 +160,7 @@ def _is_uniform(path: Path, items: list[Any]) -> bool:
 
 
 def _located(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
-    """Translate a path in a message to the path in its JSON, and the value there."""
+    """Translate a path in a message to the path in its JSON. Returns that path and its value."""
     path: list[Key] = []
     for key in [keys] if isinstance(keys, str | int) else keys:
         if mark := mark_of(document):
@@ -161,20 +176,23 @@ def _located(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
 
 
 class Grammar:
-    """The types that a run's true messages have had in each place."""
+    """Learns the types that genuine messages have in each *place* (a field of a class, or a
+    position in plain data), and admits only forgeries that have those types."""
 
     def __init__(self, codec: Codec, layout: Layout, tokens: Container[str]) -> None:
         self._codec: Final = codec
         self._layout: Final = layout
         self._tokens: Final = tokens
         self._known: Final[set[tuple[Hashable, Hashable]]] = set()
+        """The pairs of place and type that have occurred."""
         self._unread: Final[set[bytes]] = set()
         self._unread_bytes = 0
         self._admitted: Final[deque[bytes]] = deque(maxlen=MAX_FIELDS)
         """The last forgeries that passed, since an attacker repeats each for several peers."""
 
     def learn(self, data: bytes) -> None:
-        """Remember the types in a true message. They are read later, as the attack may be over."""
+        """Remember a genuine message. Its types are analysed only when a forgery needs them, which
+        may never happen."""
         if data not in self._unread:
             self._unread.add(data)
             self._unread_bytes += len(data)
@@ -187,7 +205,8 @@ class Grammar:
             document = msgspec.json.decode(self._unread.pop())
             for place, sort in self._types(kind_of(document), "", document):
                 self._known.add((place, sort))
-                if sort in ("list", "map"):  # a certificate may be emptied
+                # A certificate may be emptied, so also allow the type of an empty list or dict.
+                if sort in ("list", "map"):
                     self._known.add((place, 0 if sort == "list" else ()))
 
     def admits(self, document: Any) -> bool:
@@ -208,8 +227,12 @@ class Grammar:
     def _types(
         self, place: Hashable, key: Key, value: Any, *, is_exact: bool = False
     ) -> Iterator[tuple[Hashable, Hashable]]:
-        """Yield each place in a value with its type. A tuple's type is its length, and a dict's
-        is its keys; only certificates, lists, sets and marked dicts may have any size."""
+        """Yield (place, type) for ``value``, which stands under ``key``, and for all its parts.
+
+        A tuple's type is its length, and a dict's is its keys; only certificates, lists, sets and
+        marked dicts may have any size. With ``is_exact``, the field's annotation is a literal or a
+        tuple of fixed length, so a scalar's type is its value, and a tuple keeps its length.
+        """
         members = parts(value)
         if not isinstance(value, dict | list):
             yield place, repr(value) if is_exact else self._scalar_type(value)
@@ -251,5 +274,6 @@ def _is_row(wrapper: Any, items: Any) -> bool:
 
 @cache
 def _derived_fields(kind: Any) -> tuple[str, ...]:
+    """Return the fields that a dataclass computes itself, because they have ``init=False``."""
     fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
     return tuple(field.name for field in fields if not field.init)

@@ -1,7 +1,10 @@
-"""Reads the annotations of a message's class, each by itself.
+"""Finds the fields of a user's message class whose type hints restrict their values exactly.
 
-``typing.get_type_hints`` fails for a whole class if one name is local, or is imported only under
-``TYPE_CHECKING``.
+Those are hints such as ``Literal["vote"]`` and ``tuple[int, str]``. A simulated attacker must
+respect them when it forges a message (see ``forging.py``).
+
+Each annotation is evaluated by itself, because ``typing.get_type_hints`` fails for a whole class if
+one name is local, or is imported only under ``TYPE_CHECKING``.
 """
 
 from __future__ import annotations
@@ -15,12 +18,13 @@ from types import UnionType
 from typing import Annotated, Any, Final, ForwardRef, Literal, Union, get_args, get_origin
 
 MAX_ALIASES: Final = 12
-"""The number of aliases and other wrappers that are followed, since one may refer to itself."""
+"""The maximum depth of aliases and other wrappers that is followed; one may refer to itself."""
 
 
 @cache
 def exact_fields(kind: Any) -> tuple[str, ...]:
-    """The fields whose annotation says more than their values: a literal or a fixed length."""
+    """Return the fields of the class ``kind`` that may hold a literal or a tuple of fixed
+    length."""
     is_exact = {}
     for owner in reversed(kind.__mro__):  # a subclass may annotate a field again
         names = _Names(owner)
@@ -30,7 +34,8 @@ def exact_fields(kind: Any) -> tuple[str, ...]:
 
 
 def _annotations_of(owner: type) -> dict[str, Any]:
-    if sys.version_info >= (3, 14):  # it evaluates them all on first use, and would fail as one
+    # From 3.14 on, annotations are evaluated together on first use, so one bad name fails them all.
+    if sys.version_info >= (3, 14):
         import annotationlib
 
         return annotationlib.get_annotations(owner, format=annotationlib.Format.FORWARDREF)
@@ -38,7 +43,7 @@ def _annotations_of(owner: type) -> dict[str, Any]:
 
 
 class _Unknown:
-    """Stands for a name that an annotation can't resolve, so that the rest of it still counts."""
+    """A placeholder for an undefined name, so that the rest of its annotation can be evaluated."""
 
     def __getattr__(self, name: str) -> _Unknown:
         if name.startswith("_"):  # typing looks for such attributes
@@ -86,7 +91,8 @@ def _is_exact(hint: Any, names: _Names, depth: int = 0) -> bool:
 
 
 def _meanings(hint: Any, names: _Names) -> tuple[Any, ...]:
-    """The types that a text, union, alias or other wrapper stands for; none for any other type."""
+    """Unwrap a string annotation, union, alias or other wrapper by one level. Returns the types
+    inside it, or () if ``hint`` is no wrapper."""
     if isinstance(hint, ForwardRef):
         return (hint.__forward_arg__,)
     if isinstance(hint, str):

@@ -1,6 +1,11 @@
-"""Runs a ``Node`` class in this process, in the place of a ``Child``.
+"""Runs a user's consensus protocol that is a Python subclass of ``Node``, inside this process.
 
-It answers the pipe's lines with a call, so the replica, the attacker and the timeline serve both.
+A protocol in another language runs as a child process (``Child``), which gets each event as a line
+of JSON, and answers with a line of effects (see ``wire.py``). ``ObjectHost`` has the same
+interface, but calls a node's handler instead. So the rest of the simulator treats both kinds alike.
+
+Each node has a ``Port``, which collects its effects. A ``Guard`` interrupts a handler that computes
+for too long. A *twin* is a second node that runs under the id of a Byzantine validator.
 """
 
 from __future__ import annotations
@@ -34,10 +39,11 @@ FRAMES_SHOWN: Final = 20
 
 
 class ObjectHost:
-    """The ``Node`` objects of one run. Raises ``ChildFailure``."""
+    """Holds the ``Node`` objects of one run. Any error of the protocol raises ``ChildFailure``."""
 
     def __init__(self, protocol: str, codec: Codec | None = None) -> None:
-        """A host that repeats another's events needs that host's ``codec``."""
+        """To repeat the events of another host, pass its ``codec``, which knows the classes that
+        their messages name."""
         self.protocol: Final = protocol
         self.node_class: Final = cast("type[Node]", find_protocol(protocol))
         self.greeting: Final = greeting_of(self.node_class)
@@ -51,16 +57,16 @@ class ObjectHost:
         self._guard: Final = Guard()
         self._class_state: Final = ClassState(self.node_class)
         self.line = b""
-        """The event that a failure shows, if it came as a line."""
+        """The last event, for error messages; empty if events don't come as lines of JSON."""
         self.error: BaseException | None = None
         """The exception that ended the handler of the last event."""
 
     def running(self) -> dict[str, Node]:
-        """The running node of each validator, by id; of twins, the older one."""
-        found: dict[str, Node] = {}
+        """Return the running node of each validator, by id. Of twins, the older one is chosen."""
+        by_id: dict[str, Node] = {}
         for instance, node in self.nodes.items():
-            found.setdefault(self._ports[instance].boot.id, node)
-        return found
+            by_id.setdefault(self._ports[instance].boot.id, node)
+        return by_id
 
     def exchange(self, line: bytes) -> bytes:
         """Handle an event, and return the node's effects."""
@@ -82,7 +88,7 @@ class ObjectHost:
                 self._dispatch(event, port)
         except BaseException as error:
             self.keep_error(error, port.boot.id)
-            # The replica decides what follows, since a Byzantine validator only falls silent.
+            # The caller decides whether the run fails: a Byzantine validator only falls silent.
             port.emit(wire.Panic(type(error).__name__))
         finally:
             stopping.raise_if_terminated()
@@ -91,19 +97,20 @@ class ObjectHost:
 
     @contextmanager
     def guarded(self, progress: Callable[[], int]) -> Iterator[None]:
-        """Guard many handlers at once, which is far cheaper than guarding each. ``progress`` must
-        change with each of them."""
+        """Put one ``Guard`` around many handlers, which is far cheaper than one for each. The value
+        of ``progress()`` must change with each handler, because that restarts the time limit."""
         try:
             with Guard(progress):
                 yield
-        except EndlessHandler as error:  # the signal came between two handlers
+        except EndlessHandler as error:  # the guard's timer signal came between two handlers
             self.keep_error(error, "")
         finally:
             stopping.raise_if_terminated()
             self._refuse_class_state()
 
     def keep_error(self, error: BaseException, node: str) -> None:
-        """Keep the exception that ended a handler, unless it must end the run at once."""
+        """Store the exception that ended a handler. A request to stop, or a handler that hangs,
+        ends the run at once instead."""
         raise_if_stop(error)
         self.error = error
         if isinstance(error, EndlessHandler):
@@ -111,6 +118,7 @@ class ObjectHost:
             self.fail("hang", f"at node {node} {error} in one handler. Look for a loop")
 
     def _refuse_class_state(self) -> None:
+        """Fail the run if a handler has changed a class attribute, and undo the change."""
         if changed := self._class_state.undo_changes():
             self.fail(
                 "misuse",
@@ -119,7 +127,7 @@ class ObjectHost:
             )
 
     def invariant_violation(self, byzantine: Container[str]) -> str:
-        """Test the class's invariant on the running honest nodes."""
+        """Call ``violation_among`` with the running honest nodes."""
         running = self.running()
         peers = next(iter(self._ports.values())).boot.peers
         honest = [running[peer] for peer in peers if peer in running and peer not in byzantine]
@@ -127,7 +135,7 @@ class ObjectHost:
             return self.violation_among(honest)
 
     def violation_among(self, honest: list[Node]) -> str:
-        """Test the class's invariant, and return the author's message; empty if it holds."""
+        """Test the class's invariant. Returns the failure's message, or "" if it holds."""
         try:
             result: object = self.node_class.invariant(honest)
         except AssertionError as error:
@@ -138,7 +146,7 @@ class ObjectHost:
             self.fail("hang", f"{error} in its invariant. Look for a loop")
         except BaseException as error:
             raise_if_stop(error)
-            # A broken invariant says nothing about safety, so this is no violation.
+            # A bug in the invariant's own code says nothing about safety, so it is no violation.
             self.error = error
             self.fail("misuse", f"raised {type(error).__name__} in its invariant")
         finally:
@@ -183,19 +191,20 @@ class ObjectHost:
         return decoder.decode(answer)
 
     def deferred(self, instance: int) -> int:
-        """The number of effects that a node's last handler left to later ``synced`` events."""
+        """Return the number of effects of a node's last handler that wait for the disk."""
         return self._ports[instance].deferred if instance in self._ports else 0
 
     def refuse_sends(self, instance: int, congestion: str) -> None:
-        """Let a node's next ``send`` raise ``Oversized`` with this text."""
+        """Make a node's next ``send`` raise ``Oversized`` with the text ``congestion``."""
         self._ports[instance].congestion = congestion
 
     def take_stderr(self) -> str:
-        """The exception of the last event, if any, for the timeline."""
+        """Return the last event's exception as text, in place of a child's standard error."""
         return "" if self.error is None else "".join(traceback.format_exception_only(self.error))
 
     def fail(self, kind: str, what: str, *details: str) -> NoReturn:
-        """Raise ``ChildFailure`` with the last event, and the traceback of its handler."""
+        """Raise ``ChildFailure`` with the last event and the traceback of its handler. ``what``
+        continues the sentence "The protocol X …". The kind "panic" means an exception."""
         if kind == "panic":
             self.fail_in_handler(self._ports[EVENT.decode(self.line).instance].boot.id)
         self._raise(kind, what, *details)
@@ -216,14 +225,14 @@ class ObjectHost:
 
 
 def _assertion_message(error: AssertionError) -> str:
-    """The first line of an assertion's message, to which pytest appends more; else its source."""
+    """Return the first line of an assertion's message (pytest appends more), or else its source."""
     lines = str(error).strip().splitlines()
     source = traceback.extract_tb(error.__traceback__)[-1].line or "an assertion"
     return harmless(lines[0][: wire.MAX_NOTE] if lines else f"{source} failed")
 
 
 def _authors_traceback(error: BaseException) -> str:
-    """Format an exception without the frames that host the node."""
+    """Format an exception with only the user's frames, without those of chainsim."""
     report = traceback.TracebackException.from_exception(error)
     here = Path(__file__).parent
     protocol_run = here.with_name("protocol_run")

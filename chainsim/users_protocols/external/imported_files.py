@@ -1,7 +1,9 @@
 """Notices that a module's file was edited after Python had imported it.
 
-Python doesn't record which version of a file it has loaded. So the files are noted as early as
-chainsim can: when a ``Node`` class is defined, which is just after its module's imports.
+A long-running script or notebook would otherwise test the old code of a user's protocol without
+knowing it. Python doesn't record which version of a file it has loaded. So each file's time and
+size are noted as early as possible: when the user defines a protocol (a subclass of ``Node``),
+which is just after the imports of its module.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ _Stamp = tuple[int, int] | None
 """A file's time of modification in nanoseconds and its size; None if there is no such file."""
 
 _noted: Final[dict[str, tuple[ModuleType, ModuleSpec, _Stamp]]] = {}
-"""Each module with its specification, which a reload replaces, and its file's stamp when noted."""
+"""Module name -> (module, its ``__spec__``, its file's stamp). A reload replaces the spec."""
 
 
 def note_imports() -> None:
@@ -34,7 +36,8 @@ def is_edited(name: str) -> bool:
     if name not in _noted:
         return False
     module, spec, stamp = _noted[name]
-    # A reload counts only once it is noted: until then, the class may still use the old code.
+    # The spec is not compared. A reload counts only once a new ``Node`` class has been defined,
+    # because until then the protocol may still use the old code.
     return sys.modules.get(name) is module and _stamp(spec) != stamp
 
 

@@ -1,5 +1,7 @@
 """Finds the files of a user's Python modules by reading their import statements.
 
+``protocol_code.py`` hashes these files, to notice when a user's consensus protocol has changed.
+
 The source is read instead of ``sys.modules``, so that an import inside a function counts before the
 function has run, and every process finds the same files. Nothing is executed.
 """
@@ -26,7 +28,7 @@ EXAMPLES: Final = "chainsim.examples."
 
 
 class Module(NamedTuple):
-    """The place of a module."""
+    """The name and location of a module."""
 
     name: str
     file: Path | None
@@ -36,8 +38,9 @@ class Module(NamedTuple):
 
 
 def users_files(roots: Iterable[Module], script_folder: Path | None = None) -> dict[str, Path]:
-    """The files of ``roots`` and of the user's modules that they import, directly or not, by module
-    name. Python looks into the ``script_folder`` first, if it runs a script."""
+    """Return module name -> file for ``roots`` and for the user's modules that they import,
+    directly or not. ``script_folder`` is searched first, as Python does with the folder of a
+    script."""
     waiting = list(roots)
     own_packages = {root.name.partition(".")[0] for root in waiting}
     seen = {root.name for root in waiting}
@@ -76,8 +79,8 @@ def locate(name: str, script_folder: Path | None = None) -> Module | None:
 
 
 def is_users(module: Module, own_packages: Iterable[str]) -> bool:
-    """Whether a module is no part of chainsim, of Python, or of an installed library. The
-    ``own_packages`` are the user's even if they are installed."""
+    """Whether a module is the user's own: no part of chainsim, of Python, or of an installed
+    library. The ``own_packages`` are the user's even if they are installed."""
     package = module.name.partition(".")[0]
     if package in PACKAGES:
         return module.name.startswith(EXAMPLES)
@@ -97,7 +100,8 @@ def _with_parents(names: Iterable[str]) -> Iterator[str]:
 
 
 def _imported_by(module: Module) -> Iterator[str]:
-    """Yield the absolute names that a module may import. Some of them are no modules."""
+    """Yield the absolute names that a module may import. Some may turn out to be functions or
+    classes, as in ``from module import name``."""
     assert module.file is not None
     try:
         imports = _imports_in(module.file.read_bytes())
@@ -112,7 +116,7 @@ def _imported_by(module: Module) -> Iterator[str]:
 
 @lru_cache(maxsize=256)
 def _imports_in(source: bytes) -> tuple[ast.AST, ...]:
-    """The statements and calls that import. Each sweep and each saved run asks for them again."""
+    """Return the statements and calls that import. This is cached, since many runs need it."""
     return tuple(filter(_is_import, ast.walk(ast.parse(source))))
 
 
@@ -124,7 +128,7 @@ def _is_import(node: ast.AST) -> bool:
 
 
 def _names_in(node: ast.AST, folder: Path, package: str) -> list[str]:
-    """The names, absolute or relative, that an import in ``folder`` may load."""
+    """Return the names, absolute or relative, that an import in a module of ``folder`` may load."""
     from pkgutil import iter_modules
 
     match node:

@@ -1,4 +1,4 @@
-"""The limits on what the nodes of an author's protocol may pile up.
+"""The limits on the messages, timers and disk records of a user's consensus protocol.
 
 They stop a runaway protocol with a message before it fills the memory. Each is a count, so that a
 run fails at the same event on every machine.
@@ -16,19 +16,22 @@ from chainsim.users_protocols.external import wire
 from consensus.claims import Value, without_classes
 
 MAX_VALUE_BYTES: Final = wire.MAX_LINE_BYTES
-"""The size of a ``Node``'s message, record or block id as JSON."""
+"""The maximum JSON size of a message, disk record or block id of a Python protocol (``Node``)."""
 MAX_NESTING: Final = 1000
-"""The depth of such a value. Python's default recursion limit strikes earlier."""
+"""The maximum depth of such a value. Python's default recursion limit is reached earlier."""
 MAX_TOTAL_BYTES: Final = 1 << 28
-"""The size of a node's disk, of its unfinished actions, and of all messages in flight, each."""
+"""The maximum size of each of these: a node's disk, its effects that have not been carried out yet,
+and all messages in flight."""
 MAX_RECORDS: Final = 500_000
 MAX_TIMERS: Final = 200_000
 MAX_IN_FLIGHT: Final = 200_000
-"""The messages of all nodes together, since a storm involves them all."""
+"""The maximum number of messages in flight, of all nodes together."""
 MAX_EVENTS_AT_ONCE: Final = 10_000
-"""The events that a node causes for itself at one instant. With more, time would never advance."""
+"""The maximum number of events, such as timers without delay, that a node causes for itself at one
+instant. Without a limit, virtual time might never advance."""
 CENSUS_PARTS: Final = 16
-"""The messages in flight are counted whenever a node has sent this part of a limit."""
+"""A *census* counts all messages in flight. It is taken whenever one node has sent a sixteenth of
+the allowed number or size."""
 
 
 class Oversized(BaseException):
@@ -42,11 +45,11 @@ def in_mib(size_bytes: int) -> str:
 
 
 class Usage:
-    """The disk and timers of one running node."""
+    """Counts the disk records and timers of one running node, and enforces their limits."""
 
     def __init__(self, disk: tuple[Sized, ...]) -> None:
         self.timers: Final[set[str]] = set()
-        """The names of the running timers. The owner removes those that expire."""
+        """The names of the running timers. The caller must remove those that expire."""
         self._records = len(disk)
         self._disk_bytes = sum(map(len, disk))
 
@@ -80,7 +83,7 @@ class Traffic:
         self._bytes = 0
 
     def is_census_due(self, messages: int, sent_bytes: int) -> bool:
-        """Count sent messages, and return whether it is time for ``excess``."""
+        """Count sent messages, and return whether it is time to call ``excess``."""
         self._messages += messages
         self._bytes += sent_bytes
         return (
@@ -89,8 +92,11 @@ class Traffic:
         )
 
     def excess(self, node: str, in_flight: Iterable[tuple[str, int]]) -> str:
-        """Given the sender and size of each message in flight, describe the exceeded limit as for
-        ``Oversized``. Empty unless ``node`` has the largest share, as another may be Byzantine."""
+        """Describe the limit that the messages in flight exceed, as a text for ``Oversized``.
+
+        ``in_flight`` has the sender and size of each message. Returns "" unless ``node`` has sent
+        the largest share, so that an honest node isn't blamed for a Byzantine node's flood.
+        """
         self._messages = self._bytes = 0
         counts: Counter[str] = Counter()
         volumes: Counter[str] = Counter()
@@ -110,7 +116,8 @@ class Traffic:
 
 
 def is_claim_oversized(data: Raw, value: Value) -> bool:
-    """Whether a claim's value, whose JSON is ``data``, is too long. Its classes don't count."""
+    """Whether the value of a *claim* (a node's statement for the checks, such as its vote) is too
+    long. ``data`` is its JSON, in which the names of classes don't count."""
     if len(data) <= wire.MAX_CLAIM_BYTES:
         return False
     return len(wire.ENCODER.encode(without_classes(value))) > wire.MAX_CLAIM_BYTES

@@ -1,4 +1,14 @@
-"""``Node``, the class from which a consensus protocol in Python derives."""
+"""``Node``, the base class with which users write their own consensus protocol in Python.
+
+chainsim calls a node's ``on_`` handlers, and the node answers with actions such as ``send`` and
+``decide``. docs/guides/own-protocol.md is a tutorial. The docstrings below use these terms:
+
+- A *sweep* is a search for failures, which runs the protocol under many random faults.
+- A *full run* includes the ledger and clients; sweeps also run the protocol alone.
+- The *attacker* controls Byzantine validators. It runs their nodes, and forges their messages. It
+  may also run a *twin*: a second node with the same id.
+- The *timeline* is a run's list of events and actions, for people to read.
+"""
 
 from __future__ import annotations
 
@@ -66,10 +76,11 @@ class Node:
     from the scenario's time-outs."""
 
     DECLARATION = Declared()
+    """The attributes above, in the form in which the rest of chainsim reads them."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        note_imports()  # so that a sweep can tell if a file is edited from now on
+        note_imports()  # so that a sweep can warn if a file is edited after its import
 
     # Handlers
 
@@ -103,7 +114,8 @@ class Node:
         """
         return None
 
-    # Facts. A subclass may reuse the names of the cached ones, since chainsim never reads them.
+    # Facts about the node. A subclass may use the names of the cached properties for its own
+    # attributes, since chainsim never reads them.
 
     @cached_property
     def id(self) -> str:

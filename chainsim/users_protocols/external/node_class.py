@@ -1,4 +1,9 @@
-"""Checks a ``Node`` subclass, and reads its attributes as the pipe's answer to hello."""
+"""Validates a user's consensus protocol (a subclass of ``Node``), and reads what it declares.
+
+A protocol that runs as a separate program declares its fault model, links and features in a
+*greeting*, its answer to chainsim's first line, hello. A ``Node`` class declares them as class
+attributes, from which ``greeting_of`` builds the same greeting.
+"""
 
 from __future__ import annotations
 
@@ -27,21 +32,23 @@ HANDLERS: Final = {
 }
 """The methods that chainsim calls, with their parameters."""
 ATTRIBUTES: Final = ("fault_model", "resilience", "links", "progress_us", "signers", "ranges")
-"""The class attributes that are fields of the answer to hello."""
+"""The class attributes that become fields of the greeting."""
 
 
 class Declared:
-    """Derives the ``DECLARATION`` of a subclass on use, since a base class may be incomplete.
-    Raises ``ConfigurationError``."""
+    """The descriptor ``Node.DECLARATION``, which gives a subclass's properties to the rest of
+    chainsim. It computes them on access, and not when the class is defined, because a user's base
+    class may still lack required attributes. Raises ``ConfigurationError``."""
 
     def __get__(self, _node: object, owner: type) -> Declaration | None:
-        if "DECLARATION" in vars(owner):  # Node itself, whose members help() reads
+        if "DECLARATION" in vars(owner):  # Node itself: help(Node) reads this, and must not fail
             return None
         return declaration_in(name_with("", greeting_of(owner)))
 
 
 def greeting_of(node_class: Any) -> wire.Greeting:
-    """The properties that a class declares. Raises ``ConfigurationError``."""
+    """Validate a class, and return the properties that it declares. Raises
+    ``ConfigurationError``."""
     given = {name: getattr(node_class, name) for name in ATTRIBUTES if hasattr(node_class, name)}
     if problems := [*_attribute_problems(given), *_handler_problems(node_class)]:
         raise ConfigurationError(f"the class {node_class.__name__} {'. It also '.join(problems)}")
@@ -58,7 +65,8 @@ def greeting_of(node_class: Any) -> wire.Greeting:
 
 
 def allows_skipping(protocol: str) -> bool:
-    """Whether a protocol is a ``Node`` class that declares ``skip_idle`` for its handlers."""
+    """Whether a run may skip idle time: the protocol is a ``Node`` class that sets ``skip_idle``,
+    and no subclass has overridden ``on_timer`` or ``on_message`` without setting it again."""
     if not is_external(protocol) or command_of(protocol) is not None:
         return False
     node_class: Any = find_protocol(protocol)
@@ -72,6 +80,7 @@ def allows_skipping(protocol: str) -> bool:
 
 
 def _attribute_problems(given: dict[str, Any]) -> Iterator[str]:
+    """Yield each mistake in the attributes, as a clause that continues "the class X …"."""
     model = given.get("fault_model")
     if model not in ("crash", "byzantine"):
         yield 'must set fault_model = "crash" or fault_model = "byzantine"'
@@ -89,6 +98,8 @@ def _attribute_problems(given: dict[str, Any]) -> Iterator[str]:
 
 @cache
 def _handler_problems(node_class: Any) -> tuple[str, ...]:
+    """Return each mistake in the methods' signatures, as a clause that continues "the class X
+    …"."""
     problems = []
     for name, parameters in HANDLERS.items():
         handler = getattr(node_class, name)
@@ -102,9 +113,9 @@ def _handler_problems(node_class: Any) -> tuple[str, ...]:
             problems.append(f"must define {name} as {name}({', '.join(parameters)})")
     try:
         inspect.signature(node_class.invariant).bind("nodes")
-        is_shared = not inspect.isfunction(inspect.getattr_static(node_class, "invariant"))
+        is_classmethod = not inspect.isfunction(inspect.getattr_static(node_class, "invariant"))
     except TypeError:
-        is_shared = False
-    if not is_shared:
+        is_classmethod = False
+    if not is_classmethod:
         problems.append("must define invariant as a @classmethod invariant(cls, nodes)")
     return tuple(problems)

@@ -1,6 +1,13 @@
-"""Turns the calls of one ``Node`` into the pipe's effects, and lets them wait for the disk.
+"""Turns the calls of one ``Node`` (a validator of a user's Python protocol) into effects.
 
-A wrong argument raises at once, so that the traceback ends in the author's own line.
+Calls such as ``send`` and ``store`` go to the node's ``Port``. It encodes each as an *effect* or
+*action*: the JSON that a protocol in a child process would write to its pipe (see ``wire.py``).
+The host collects the effects when the handler returns.
+
+After a ``store``, the port requests a *sync* of the disk, and holds back later messages and
+decisions until that has finished. So a node doesn't announce what a crash could make it forget.
+
+A wrong argument raises at once, so that the traceback ends in the user's own line.
 """
 
 from __future__ import annotations
@@ -22,6 +29,7 @@ from consensus.effects import Claim
 from consensus.types import FaultBound
 from nodes.byzantine.forging.signed_parts import Layout, parts
 
+# The names of the message fields from which a message's round and log position are read.
 TERM_FIELDS: Final = ("round", "view", "term", "ballot")
 INDEX_FIELDS: Final = ("height", "index", "slot", "sequence")
 MAX_ACTIONS: Final = 100_000
@@ -49,39 +57,44 @@ class Port:
         """The number of the last handler's effects that wait for a sync."""
         self.usage: Final = limits.Usage(boot.disk)
         self.congestion = ""
-        """The limit that the node's messages in flight exceed. Its next ``send`` then fails, which
-        shows the author a line."""
+        """If the node has too many messages in flight, the error that its next ``send`` raises.
+        Raising it there gives the user a traceback into their own code."""
         self.codec: Final = codec
         self._is_byzantine: Final = greeting.fault_model == "byzantine"
         self._fields: Final = Fields(codec, Layout(greeting.signers, boot.peers), boot.id)
         self._recent: Final[dict[bytes, wire.Send]] = {}
-        """The last messages with their default labels and mutable fields."""
+        """Recent messages by their JSON, each with its default term, index and mutable fields."""
         self._ready: list[Any] = []
+        """The effects that the host can take."""
         self._held: Final[deque[list[Any]]] = deque()
         """For each running sync, the effects that wait for it."""
         self._held_sizes: Final[deque[int]] = deque()
         self._held_bytes = 0
         self.needs_sync = False
+        """Whether the node has stored something since the last sync was requested."""
         self._actions = 0
         self._unfinished_bytes = 0
         """The size of the effects in ``_ready`` and ``_held``."""
         self._leader: wire.Leader | None = None
 
     def emit(self, effect: wire.Effect, *, wait: bool = False) -> None:
-        """Add an effect to the answer, or ``wait`` until the earlier writes are durable."""
+        """Validate and queue an effect. With ``wait``, it is held until earlier writes are
+        durable."""
         line = validated(effect)
         if type(effect) is not wire.Send:
             self.usage.add(effect)
-        # A panic must pass, because it ends the handler that has exceeded the limit.
+        # A panic reports the handler's exception. It counts as size 0, because that exception may
+        # be the very one for exceeding the size limit.
         size_bytes = 0 if type(effect) is wire.Panic else len(line)
         self.enqueue(self.action_of(effect, line), size_bytes, wait)
 
     def action_of(self, _effect: wire.Effect, line: bytes) -> Any:
-        """The form in which the host takes an effect."""
+        """Return the form in which an effect is queued: its JSON, unless a subclass overrides
+        this."""
         return line
 
     def enqueue(self, action: Any, size_bytes: int, wait: bool) -> None:
-        """Put a valid action in its place among the others."""
+        """Queue a validated action as ready, or with ``wait`` behind the latest running sync."""
         self._unfinished_bytes += size_bytes
         if self._unfinished_bytes > limits.MAX_TOTAL_BYTES and size_bytes:
             limit = limits.in_mib(limits.MAX_TOTAL_BYTES)
@@ -122,7 +135,7 @@ class Port:
         return ready
 
     def take_answer(self) -> bytes:
-        """Like ``take_effects``, but return the effects as a line."""
+        """Call ``take_effects``, and return the effects as one JSON list."""
         return b"[%b]" % b",".join(self.take_effects())
 
     def _sync(self) -> None:
@@ -139,7 +152,7 @@ class Port:
         index: int | None,
         tokens: tuple[str, ...],
     ) -> wire.Send:
-        """Encode and label a message once for all its receivers."""
+        """Encode a message once for all its receivers. The arguments are those of ``Node.send``."""
         document = self.codec.encode(message, "message")
         data = json_of(document, "message")
         if mutable is not None or len(data) > RECENT_MESSAGE_BYTES:
@@ -158,6 +171,9 @@ class Port:
         )
 
     def _labelled(self, data: bytes, document: Any, mutable: Mutable | None) -> wire.Send:
+        """Build a ``Send`` without a receiver, with the kind, term and index that the message
+        shows, and the fields that a Byzantine sender may forge. ``document`` is ``data`` as a JSON
+        value."""
         term = number_in(document, TERM_FIELDS)
         index = number_in(document, INDEX_FIELDS) or 0
         fields = self._fields.of(document, mutable) if self._is_byzantine else None
@@ -170,7 +186,7 @@ class Port:
             self.emit(msgspec.structs.replace(send, to=receiver), wait=wait)
 
     def receivers(self, to: str | Iterable[str]) -> tuple[str, ...]:
-        """The validators that the argument of ``Node.send`` names. Raises ``ValueError``."""
+        """Return the validators that ``to`` names, in a fixed order. Raises ``ValueError``."""
         peers = self.boot.peers
         if to is peers:
             return peers
@@ -201,8 +217,8 @@ class Port:
                 "id as block=…"
             )
         digest = None if block is None else self.codec.digest(index, block)
-        below = None if parent is None else self.codec.digest(index - 1, parent)
-        self.emit(wire.Decide(index, token, digest, below), wait=True)
+        parent_digest = None if parent is None else self.codec.digest(index - 1, parent)
+        self.emit(wire.Decide(index, token, digest, parent_digest), wait=True)
         self.decided = max(self.decided, index)
 
     def set_leader(self, leader: wire.Leader) -> None:
@@ -215,6 +231,7 @@ class Port:
         self.decided = max(self.decided, index)
 
     def claim(self, key: str, value: Any, rule: Rule, scope: Scope, by: Any, *, wait: bool) -> None:
+        """Emit a *claim*: a statement for the checks, such as the node's vote in a round."""
         valid = Claim(key, self.codec.comparable(value, "claim"), rule, scope, by=by)
         data = Raw(wire.ENCODER.encode(valid.value))
         if limits.is_claim_oversized(data, valid.value):
@@ -246,13 +263,14 @@ def _refuse_huge_text(effect: wire.Effect) -> None:
 def json_of(document: Any, place: str) -> bytes:
     """Write a result of ``Codec.encode`` as JSON. Raises ``Oversized``."""
     data = wire.ENCODER.encode(document)
-    if len(data) > limits.MAX_VALUE_BYTES:  # the codec has only seen its least size
+    if len(data) > limits.MAX_VALUE_BYTES:  # the codec has checked only a lower bound of the size
         raise too_large(place)
     return data
 
 
 def number_in(document: Any, names: tuple[str, ...]) -> int | None:
-    """The first count under one of ``names`` in a message, or else in one of its direct parts."""
+    """Return the first integer under one of ``names`` in a message, or else in one of its direct
+    parts. It must be in the range of ``wire.Count``, from 0 to below 2**53."""
     for holder in (document, *parts(document).values()):
         for name in names if type(holder) is dict else ():
             number = holder.get(name)

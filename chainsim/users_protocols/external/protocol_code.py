@@ -1,8 +1,12 @@
-"""The fingerprint of a user's protocol, by which journals and cluster workers notice a change.
+"""Hashes the source files of a user's consensus protocol, so that a change to them is noticed.
 
-It covers the protocol's module, the modules of its base classes, and the user's modules that these
-import. For a command, it covers the files that the command names, and the imports of a Python
-program among them. A user's behaviour or check is treated like the class of a protocol.
+A long search may be resumed later, or spread over several machines. Its results can be combined
+only if they all come from the same code.
+
+For a Python class, the *fingerprint* covers its module, the modules of its base classes, and the
+user's modules that these import. A user's attack or check is treated likewise. For a protocol that
+is an external command, it covers the files that the command names, and the imports of a Python
+program among them.
 """
 
 from __future__ import annotations
@@ -28,21 +32,21 @@ from consensus.declaring.lookup import PROTOCOLS, find_protocol, import_named
 from scenarios.support import shell
 
 UNKNOWN: Final = "unknown"
-"""Takes the place of the digest of code that has no file, or whose file this process has outlived.
-Such code never counts as unchanged."""
+"""Takes the place of the digest of code that has no file, or whose file has changed since this
+process imported it. Such code never counts as unchanged."""
 
 Fingerprint = dict[str, str]
-"""The SHA-256 of each file, by the name of its module or by its place in a command."""
+"""The SHA-256 of each file, by its module's name, or by its position in a command ("file 0")."""
 
 
 def fingerprint_of(protocol: str) -> Fingerprint:
-    """The fingerprint of a protocol's files as they are now; empty for a built-in protocol.
+    """Return the fingerprint of a protocol's files as they are now; empty for a built-in protocol.
 
     Raises ``ConfigurationError`` if the protocol can't be imported.
     """
     if protocol in PROTOCOLS:
         return {}
-    invalidate_caches()  # the finders may not have noticed a new file
+    invalidate_caches()  # Python's import system may not have noticed a new file
     command = command_of(protocol)
     files = files_of_class(protocol) if command is None else _files_of_command(command)
     return {name: _file_digest(files[name]) for name in sorted(files)}
@@ -56,14 +60,14 @@ def _file_digest(file: Path | None) -> str:
 
 
 def files_of_class(protocol: str) -> Mapping[str, Path | None]:
-    """The user's files behind a class, by module name; its own comes first."""
+    """Return module name -> file for the code of the class "module:Name", its own module first."""
     factory = import_named(protocol, "class")
     roots = [_loaded(protocol.partition(":")[0])]
     for base in getattr(factory, "__mro__", ()):
         module = _loaded(base.__module__)
         if is_users(module, [module.name.partition(".")[0]]):
             roots.append(module)
-    # A notebook has no file, and must not be left out for that.
+    # A notebook has no file. It is listed with None, so that its digest becomes ``UNKNOWN``.
     return {root.name: root.file for root in roots} | users_files(roots)
 
 
@@ -82,13 +86,13 @@ def _files_of_command(command: str) -> Mapping[str, Path | None]:
     words = shell.split(command)
     if "-m" in words[:-1]:  # python -m NAME runs a module, or the __main__ of a package
         name = words[words.index("-m") + 1]
-        modules = (locate(each, Path.cwd()) for each in (name, f"{name}.__main__"))
+        modules = (locate(module, Path.cwd()) for module in (name, f"{name}.__main__"))
         files |= users_files(filter(None, modules), Path.cwd())
     return files
 
 
 def _named_files(command: str) -> list[Path]:
-    """The program of a command, and those of its arguments that are files."""
+    """Return the program of a command, and those of its arguments that are files."""
     program, *arguments = shell.split(command)
     files = []
     for word in filter(None, (shutil.which(program), *arguments)):
@@ -106,7 +110,7 @@ def _is_python(file: Path) -> bool:
 
 
 class _Seen(NamedTuple):
-    """A protocol's code when this process last ran it."""
+    """The state of a protocol's code at the last call of ``running_digest``."""
 
     fingerprint: Fingerprint
     specs: dict[str, object]
@@ -118,10 +122,11 @@ _seen: Final[dict[str, _Seen]] = {}
 
 
 def running_digest(protocol: str) -> str:
-    """A digest of the code that this process runs as ``protocol``; empty if that is built in.
+    """Return a digest of the code that this process runs as ``protocol``; "" if that is built in.
 
     Python keeps running an imported module after its file has changed, so the digest is then
-    ``UNKNOWN``, with a warning. An idle process of a command that has changed is ended instead.
+    ``UNKNOWN``, with a warning. If the files of a command have changed, its idle process is ended,
+    so that the next run starts the new code.
     """
     fingerprint = fingerprint_of(protocol)
     if not fingerprint:
@@ -146,13 +151,14 @@ def running_digest(protocol: str) -> str:
 
 
 def joint_digest(names: Iterable[str]) -> str:
-    """The ``running_digest`` of several protocols, behaviours and checks together."""
+    """Join the ``running_digest`` of several protocols, attacks and checks."""
     digests = [running_digest(name) for name in names]
     return UNKNOWN if UNKNOWN in digests else "".join(digests)
 
 
 def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
-    """Whether a changed module, or the protocol's that builds on it, hasn't been imported again."""
+    """Whether this process may still run old code. After a file has changed, both its module and
+    the protocol's module must be reloaded, in the order of their imports."""
     if before is None:  # a script may have imported the protocol long before its first sweep
         return any(map(is_edited, now))
     changed = [name for name, digest in before.fingerprint.items() if now.get(name) != digest]
@@ -160,7 +166,8 @@ def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
     if not imported:
         return False
     for name in (*imported, protocol.partition(":")[0]):
-        # Without an earlier specification, a function imported the module, in either version.
+        # An unchanged spec means that there was no reload. A module without an earlier spec was
+        # imported later, inside a function, and may be of either version.
         if name not in before.specs or _spec_of(name) is before.specs[name]:
             return True
     # A module keeps what it has imported from another, so it must be reloaded after that one.
@@ -174,8 +181,9 @@ def _spec_of(name: str) -> object:
 
 
 def program_digest(protocol: str) -> str:
-    """The digest by which releases up to 0.9.0 identified a user's protocol: that of its own
-    module, or of the files that its command names. Empty for a built-in protocol."""
+    """Return the simpler digest that the saved searches of releases up to 0.9.0 contain: that of
+    the protocol's own module, or of the files that its command names; "" for a built-in
+    protocol."""
     if protocol in PROTOCOLS:
         return ""
     if (command := command_of(protocol)) is not None:

@@ -1,11 +1,16 @@
-"""The rules that a node of an author's protocol must keep, and what its reports mean.
+"""Enforces the rules for a node of a user's consensus protocol, and translates its reports for the
+checks.
 
-A full run (``replica.py``) and a run of the protocol alone (``protocol_run/``) carry out
+The protocol is a Python subclass of ``Node`` or a child process. It orders *tokens*, strings that
+stand for batches of requests. The checks read *milestones* (steps of progress, such as a commit)
+and *claims* (a node's statements of invariants, such as its vote in a round).
+
+A full run (``replica.py``) and a run without ledger and clients (``protocol_run/``) carry out
 sends, timers and writes in their own ways. Both pass everything else through ``NodeRules``:
 
 - Decisions count from 1 without gaps, and each is a submitted token or none. Every decision becomes
-  a ``committed`` milestone, a repeated one too, so that the agreement check compares them all. Its
-  cause is the protocol's own digest of the block, if it gave one.
+  a ``committed`` milestone, a repeated one too, so that the agreement check compares them all. The
+  milestone's field ``cause`` holds the protocol's own digest of the block, if it gave one.
 - A snapshot stands for the first honest decisions up to its index, and can't reach beyond them.
 - A leader is a peer, and a node that names itself is elected.
 - A claim must be well formed. Those of Byzantine nodes are ignored.
@@ -33,7 +38,7 @@ from consensus.types import Digest
 
 COMMITTED: Final = "committed"
 MAX_PANIC: Final = 2000
-"""The number of characters of a panic's text that are shown."""
+"""The maximum length of the shown text of a *panic*, a node's report of its own failure."""
 
 Facts = list[Milestone | Claim]
 """The reports of a node, in the form in which the checks read them."""
@@ -44,7 +49,7 @@ class SharedRun(NamedTuple):
 
     peers: tuple[str, ...]
     log: dict[int, str | None]
-    """The token of the first honest decision at each index. The rules fill it."""
+    """The token of the first honest decision at each index. ``NodeRules`` fills it."""
     digest_of: Callable[[str], Digest | None]
     """Returns the digest of a token's batch, or None if the token was never submitted."""
     in_flight: Callable[[], Iterable[tuple[str, int]]]
@@ -54,7 +59,8 @@ class SharedRun(NamedTuple):
 
 
 class NodeRules:
-    """Follows the reports of one node, from its last boot. Raises ``ChildFailure``."""
+    """Applies the rules to one node, and tracks its state since its last boot. A breach raises
+    ``ChildFailure``."""
 
     def __init__(self, run: SharedRun, id_: str, *, is_byzantine: bool) -> None:
         self._run = run
@@ -63,13 +69,13 @@ class NodeRules:
         self.decided = 0
         """The length of the node's ledger."""
         self.term = 0
-        """The term of ``elected``."""
+        """The term in which the node named ``elected``."""
         self.elected = ""
         """The last leader that the node has named."""
         self.leader: str | None = id_
         """The node that should get new tokens. A node that names no leaders gets them all."""
         self.leader_changes = 0
-        """The number of times that a new term or leader has set ``leader``."""
+        """The number of times that ``leader`` was set by a report of a new term or leader."""
         self.halted = ""
         """The reason why the node must take no further action; empty while it may."""
         self._named: wire.Leader | None = None
@@ -83,17 +89,18 @@ class NodeRules:
     def begin(
         self, boot: wire.Boot, greeting: wire.Greeting, refuse_sends: Callable[[str], None] | None
     ) -> None:
-        """Start to follow a new instance.
+        """Reset the state for a node that boots. ``greeting`` has what its protocol declares.
 
-        A ``Node``'s port counts its disk and timers at once, so that an error shows the author's
-        line. For the same reason, ``refuse_sends`` lets the port fail the next send. It is None for
-        a child process, whose limits are applied here.
+        A ``Node`` enforces limits inside its own calls, so that the traceback shows the user's
+        line. It counts its own disk and timers, and ``refuse_sends`` makes its next send fail. For
+        a child process, ``refuse_sends`` is None, and the limits are applied here.
         """
         self.decided = boot.decided
         self.term = 0
         self.elected = ""
         self.leader = None if "leader" in greeting.features else self.id
-        # A command must declare that it wants tokens only as a leader. A Node says so by a call.
+        # A child process must declare the feature "leader" to get tokens only while it leads. A
+        # ``Node`` opts in by calling ``set_leader``.
         self._follows_leader = "leader" in greeting.features or refuse_sends is not None
         self.halted = ""
         self._named = None
@@ -102,7 +109,7 @@ class NodeRules:
 
     @property
     def is_piped(self) -> bool:
-        """Whether the instance runs in a child process."""
+        """Whether the node runs in a child process, behind a pipe."""
         return self._refuse_sends is None
 
     def fail(self, kind: str, what: str) -> None:
@@ -136,7 +143,8 @@ class NodeRules:
             self.fail("livelock", f"had {limits.MAX_EVENTS_AT_ONCE:,} events in no virtual time")
 
     def count_sends(self, copies: int, size_bytes: int) -> None:
-        """Count sent messages of ``size_bytes`` in all, which ``in_flight`` already lists."""
+        """Count sent messages of ``size_bytes`` in all, and stop a node that floods the network.
+        The run's ``in_flight`` must already include these messages."""
         if not self._traffic.is_census_due(copies, size_bytes):
             return
         excess = self._traffic.excess(self.id, self._run.in_flight())
@@ -154,7 +162,8 @@ class NodeRules:
     # Reports
 
     def report(self, effect: wire.Effect) -> Facts:
-        """Apply the rules to an effect. Sends, timers, writes and notes have no facts."""
+        """Apply the rules to an effect, and return its milestones or claim. Sends, timers, writes
+        and notes have none."""
         # Comparing types is much faster than ``match``.
         if type(effect) is wire.Leader:
             return self._follow(effect)
@@ -204,6 +213,7 @@ class NodeRules:
         return facts
 
     def _adopt(self, end: int) -> Facts:
+        """Commit the honest decisions up to ``end``, to which the node's snapshot has skipped."""
         facts: Facts = []
         for index in range(self.decided + 1, end + 1):
             if index not in self._run.log:
@@ -228,8 +238,8 @@ class NodeRules:
             return []
 
     def _decoded(self, claim: wire.Claim) -> Claim:
-        """Decode a claim. It is made at once, since the protocol itself awaits its disk."""
-        # A Node's port has measured the value, without the names of its classes.
+        """Decode a claim. It doesn't wait for the disk, since the protocol has done so itself."""
+        # For a ``Node``, the size was checked in its call, without the names of classes.
         if self.is_piped and len(claim.value) > wire.MAX_CLAIM_BYTES:
             limit = f"{wire.MAX_CLAIM_BYTES:,} bytes"
             raise InvalidClaim(f"its value has more than {limit}. Claim a hash of it")
@@ -243,5 +253,5 @@ class NodeRules:
 
 
 def _escaped(digest: str | None) -> str:
-    """A protocol's own digest of a block, in a form that is safe to print; empty if it has none."""
+    """Return a protocol's own digest of a block in a form that is safe to print; "" for None."""
     return (digest or "").encode("unicode_escape").decode()

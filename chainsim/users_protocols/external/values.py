@@ -1,6 +1,8 @@
-"""Writes the messages and records of a ``Node`` as JSON, and restores them with their types.
+"""Encodes the messages and disk records of a user's Python protocol (a ``Node``) as JSON, and
+restores them with their types.
 
-The JSON describes itself, so a missing or wrong annotation changes no value:
+A *document* is an encoded value. In it, the *mark* "@" introduces the name of a type, so a missing
+or wrong annotation changes no value:
 
     Vote(4, b"\\xab", Phase.COMMIT)   {"@": "Vote", "round": 4, "block": "@bytes:ab",
                                       "phase": "@Phase:COMMIT"}
@@ -8,8 +10,8 @@ The JSON describes itself, so a missing or wrong annotation changes no value:
     [1, 2]                           {"@list": [1, 2]}, and likewise for sets
     {1: 2}                           {"@dict": [[1, 2]]}, unless all keys are strings
 
-An attacker looks for signers directly under their key. So there the mark joins the key, as in
-``"signers@set": ["a", "b"]``.
+*Signers* are the fields whose node ids stand for signatures. The simulated attacker expects those
+ids directly under the field's key, so there the mark joins the key: ``"signers@set": ["a", "b"]``.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ from consensus.claims import Typed, is_same, without_classes
 
 MARK: Final = "@"
 MAX_DIGEST: Final = 80
-"""A longer id of a block is replaced by its hash."""
+"""The maximum length of a block's id as text. A longer one is replaced by its hash."""
 COLLECTIONS: Final[dict[str, type]] = {
     "@list": list,
     "@set": set,
@@ -47,36 +49,41 @@ class Codec:
     def __init__(self, signers: Collection[str | int] = ()) -> None:
         self._signers: Final = signers
         self.classes: Final[dict[str, Any]] = {"": str, "bytes": bytes, "float": float}
+        """The class for each name that follows a mark. "" is for strings that begin with "@"."""
         self._names: Final[dict[type, str]] = {}
         self._first_ids: Final[dict[tuple[int, str], Any]] = {}
-        """The first id of a block for each index and digest."""
+        """(log index, digest without classes) -> the first block id that had it, with classes."""
         self._room = 0
-        """The bytes left for the value that is being translated. Each part takes its least size
-        before it is copied, since parts that a value shares may make it endless."""
+        """The bytes left for the value that is being translated. A lower bound of each part's size
+        is subtracted before the part is copied, since a small value that refers to the same part
+        many times can expand enormously."""
 
     def scratch(self) -> Codec:
-        """A codec with the same names of classes, whose ids of blocks this one doesn't learn."""
+        """Return a codec for experiments. It shares this one's classes, but not its block ids."""
         other = copy.copy(self)
         vars(other)["_first_ids"] = {}
         return other
 
     def encode(self, value: Any, place: str) -> Any:
-        """Return ``value`` as a JSON value. Raises ``TypeError`` and ``Oversized``, which name the
-        ``place``."""
+        """Return ``value`` as a JSON value. Raises ``TypeError`` and ``Oversized``, whose messages
+        call the value ``place``, such as "message" or "record"."""
         return self._within_limits(place, self._encode, value, place)
 
     def comparable(self, value: Any, place: str) -> Any:
-        """Reduce a claim's value or a block's id to strings, numbers and lists of the same order,
-        marked with their classes. Raises ``Oversized``."""
+        """Reduce a block's id, or a value that a node reports to the checks, to strings, numbers
+        and lists that sort as the original does. Objects become ``Typed`` values, which remember
+        their classes. Raises ``Oversized``."""
         return self._within_limits(place, self._comparable, value)
 
     def digest(self, index: int, block: Any) -> str:
-        """A short text that differs between the different ids of the blocks at one index."""
-        self.encode(block, "block")  # refuses a type whose text might be its address
+        """Return a short text for the block id ``block``. Two ids at the same log index get the
+        same text only if they are equal."""
+        self.encode(block, "block")  # refuses other types, whose text might be a memory address
         typed = self.comparable(block, "block")
         digest = _shortened(without_classes(typed))
-        # A named tuple equals a tuple but no other named tuple, which no text by itself can say.
-        # So the classes show only where they contradict the first id with this content.
+        # A named tuple counts as equal to a plain tuple, but not to one of another class. No text
+        # can express both. So a digest includes the classes only if they conflict with those of
+        # the first id that had this content.
         if is_same(self._first_ids.setdefault((index, digest), typed), typed):
             return digest
         return _shortened(typed) if typed != without_classes(typed) else f"{digest} without a class"
@@ -84,7 +91,7 @@ class Codec:
     def _within_limits(self, place: str, translate: Callable[..., Any], *arguments: Any) -> Any:
         self._room = MAX_VALUE_BYTES
         try:
-            result = translate(*arguments, 0)
+            result = translate(*arguments, 0)  # at depth 0
         except RecursionError:
             raise Oversized(
                 f"has a {place} that contains itself, or is nested too deeply for Python's "
@@ -95,12 +102,12 @@ class Codec:
         return result
 
     def _has_room(self, value: Any, depth: int) -> bool:
-        """Take the least size of ``value`` without its parts. Once there is no room, translations
-        return at once, and their result is void."""
+        """Subtract a lower bound of the size of ``value``, without its parts, and return whether
+        room is left. If not, the translation returns at once, and its result is discarded."""
         if depth > MAX_NESTING:
             raise RecursionError
         if isinstance(value, _SIZED):
-            self._room -= len(value) + 2
+            self._room -= len(value) + 2  # with quotes or brackets
         elif type(value) is int:
             self._room -= value.bit_length() >> 2  # fewer than its decimal digits
         return self._room >= 0
@@ -128,7 +135,7 @@ class Codec:
         document: dict[str, Any] = {}
         size = 0
         for key, value in members.items():
-            size += len(key) + 3
+            size += len(key) + 3  # with quotes and a colon
             # Most fields are plain, and a call for each is slow.
             if type(value) is int:
                 size += value.bit_length() >> 2
@@ -243,9 +250,9 @@ def _shortened(block_id: Any) -> str:
 
 
 def source_of(document: Any) -> str:
-    """Write the result of ``Codec.encode`` as Python, but bytes in hexadecimal.
+    """Write a document as Python source for people to read, with bytes in hexadecimal.
 
-    Unlike ``repr`` of the decoded value, this runs none of the author's code, and sorts sets.
+    Unlike ``repr`` of the decoded value, this runs none of the user's code, and sorts sets.
     """
     if type(document) is list:
         items = ", ".join(map(source_of, document))
@@ -278,6 +285,7 @@ def _source_of_collection(mark: str, items: Collection[Any]) -> str:
 
 
 def _built(kind: Any, fields: dict[str, Any]) -> Any:
+    """Create an object of the class ``kind`` from its decoded fields."""
     if not _is_dataclass(kind):
         return kind(**fields)
     # The class may have an __init__ with other parameters than its fields.
@@ -286,7 +294,8 @@ def _built(kind: Any, fields: dict[str, Any]) -> Any:
         object.__setattr__(value, name, field)
     # A receiver derives ids and validates fields itself, as a real parser would.
     finish = getattr(value, "__post_init__", None)
-    if finish is not None and finish.__code__.co_argcount == 1:  # an InitVar is not sent
+    # A ``__post_init__`` with ``InitVar`` parameters can't be called, since they are not sent.
+    if finish is not None and finish.__code__.co_argcount == 1:
         finish()
     return value
 
@@ -312,7 +321,7 @@ def _compared_fields(kind: Any) -> tuple[str, ...] | None:
 
 
 def mark_of(document: Any) -> str:
-    """The key of ``COLLECTIONS`` that wraps the items of ``document``; empty if none does."""
+    """Return the mark, such as "@set", if ``document`` is a wrapped collection; otherwise ""."""
     if type(document) is dict and len(document) == 1:
         key: str = next(iter(document))
         if key in COLLECTIONS:
@@ -321,6 +330,6 @@ def mark_of(document: Any) -> str:
 
 
 def signer_keys(fields: Collection[str | int]) -> tuple[str | int, ...]:
-    """The JSON keys under which the fields with these names may stand."""
+    """Return all JSON keys that these signer fields can have, such as "votes" and "votes@set"."""
     marked = [name + mark for name in fields if isinstance(name, str) for mark in COLLECTIONS]
     return (*fields, *marked)

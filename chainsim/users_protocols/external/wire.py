@@ -1,4 +1,14 @@
-"""The JSON lines that an external protocol exchanges: one event in, one list of effects out."""
+"""The JSON lines that chainsim exchanges with a user's consensus protocol in a child process.
+
+chainsim writes ``Hello``, and the process answers with a ``Greeting``. After that, each *event*
+that chainsim writes is answered by one list of *effects*, such as sends and timers. One process
+runs all nodes, and an *instance* is one node from its boot to its crash.
+
+The nodes agree on the order of *tokens*, strings that stand for batches of client requests. A
+*sweep* is a search for failures under random faults, and a run's *digest* is the hash of its trace.
+The docstrings of the lines address the protocol's author: docs/reference/pipe-protocol.md is
+generated from them.
+"""
 
 from __future__ import annotations
 
@@ -257,7 +267,7 @@ EFFECTS: Final = msgspec.json.Decoder(list[Effect])
 
 
 def without_notes(answer: bytes) -> list[Effect]:
-    """The effects of a valid answer that affect the run."""
+    """Decode a valid answer, and leave out its notes, which don't affect the run."""
     return [effect for effect in EFFECTS.decode(answer) if not isinstance(effect, Note)]
 
 

@@ -1,14 +1,17 @@
-"""Decides whether a Byzantine node can send a message whose content a step spells out.
+"""Decides whether a Byzantine node could really send a given forged message.
 
-The content is *modelled on* a true message that the attacker has sent or received. It may differ
-from that model only as a real attacker could make it differ:
+A scenario or a search for failures may spell out the content of a forgery, as a JSON value. That
+content is based on a *model*: a genuine message that the attacker has sent or received. It may
+differ from the model only as a real attacker could make it differ:
 
 - The attacker may sign in its own name what the model's sender has signed.
-- Only mutable fields change, and numbers stay within the declared ranges.
+- Only *mutable* fields (those that the protocol allows to be forged) change, and numbers stay
+  within the ranges that the protocol declares.
 - Every signature of another validator is a copy of one that the attacker has received.
 
-``Lies`` adds the last rule, that a receiver could parse the result. The false message takes its
-labels ``round`` and ``index`` from the content.
+A *signature* is simply a node's id in a field that the protocol has declared for signers. The
+``Layout`` knows those fields. ``lies.py`` calls these functions, and also requires that a receiver
+could parse the result.
 """
 
 from __future__ import annotations
@@ -24,7 +27,8 @@ Ranges = Mapping[str, tuple[int, int]]
 
 
 def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
-    """A JSON value in which ``liar`` signs in the place of ``author``. Certificates stay whole."""
+    """Return a copy of ``value`` with ``author``'s signatures replaced by those of the attacker
+    ``liar``. Other nodes' votes, certificates (collections of votes) and lists are unchanged."""
     if not isinstance(value, dict | list):
         return value
     signer_key = layout.signer_key(value)
@@ -44,11 +48,11 @@ def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
 def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author: str = "") -> bool:
     """Whether ``forged`` equals ``model`` outside the ``mutable`` paths.
 
-    A fixed field that names the ``author`` of another node's message is taken for a signature that
-    the protocol has not declared, so such a message is no model.
+    If the model is another node's message, pass that node as ``author``. A fixed field that names
+    it is then taken for a signature that the protocol has not declared, and the result is False.
     """
     paths = list(mutable)
-    if () in paths:
+    if () in paths:  # this whole value is mutable
         return True
     if not isinstance(model, dict | list):
         return type(model) is type(forged) and model == forged and (not author or model != author)
@@ -71,7 +75,7 @@ def keeps_ranges(forged: Any, mutable: Mapping[str, Path], ranges: Ranges) -> bo
     for holder in containers(forged):
         fields += parts(holder).items()
     for key, value in fields:
-        name = str(key).partition(MARK)[0]
+        name = str(key).partition(MARK)[0]  # a key may end in a type, as in "votes@set"
         if type(value) is int and name in ranges:
             low, high = ranges[name]
             if not low <= value <= high:

@@ -1,14 +1,18 @@
-"""The kernel of a run of the protocol alone: it takes steps, and refuses impossible ones.
+"""The *kernel* runs a user's consensus protocol alone, without a ledger or clients, one *step*
+(such as a delivery, a time-out or a restart) at a time.
 
-The kernel chooses nothing. A search, a healthy network or a scenario's list of steps calls one
-method for each step, which returns False if the model forbids that step now. So a search can only
-find what the model allows, and its steps replay exactly.
+The kernel chooses nothing. A search for failures, a healthy network or a scenario's list of steps
+calls one method for each step, which returns False if that step is impossible now. So a search can
+only find failures that could really happen, and its steps replay exactly.
 
-What follows from a step at once belongs to it: the syncs of a disk that isn't slow, and an honest
-node's messages to itself. That keeps lists of steps short. A crash can still fall between any two
-of these actions.
+A step includes its immediate consequences: the syncs of a disk that isn't slow, and an honest
+node's messages to itself. That keeps lists of steps short. With ``crash_after``, the node crashes
+after that many of its actions, so a crash can still fall between any two.
 
 A timer never expires early. It may expire late, as after a pause.
+
+A *token* is a string that stands for a batch of requests. A *process* is one copy of a validator; a
+Byzantine validator may have a second one, its *twin*. A *lie* is a forged message.
 """
 
 from __future__ import annotations
@@ -29,28 +33,30 @@ from scenarios.tables import schedule_spec as steps
 
 @lru_cache(maxsize=1024)
 def token_text(number: int) -> str:
-    """The token with a number, as 16 hexadecimal digits."""
+    """Return the text of the token ``number``: 16 hexadecimal digits."""
     return sha256(b"token %d" % number).hexdigest()[:16]
 
 
 class Kernel(Cluster):
-    """Takes the steps of one run. Use it inside ``program.running``. Raises ``ChildFailure``."""
+    """Takes the steps of one run. Use it inside ``with kernel.program.running(…)``. An error of
+    the protocol raises ``ChildFailure``."""
 
     def start(self) -> None:
         """Boot every validator, but no twin."""
         for id_ in self.ids:
             self._boot(self.processes[id_], None)
 
-    # Steps
+    # Steps. Each appends (type, time, process, argument, crash_after) to ``taken``.
 
     def deliver(self, process: Process, message: Message, crash_after: int | None = None) -> bool:
+        """Deliver a message. On an ordered link, the earlier messages of that link arrive first."""
         if process.instance is None or process.id not in message.to:
             return False
         stream = None
         if process.is_byzantine:
             if not message.is_lie:
-                self.known[process.id][message] = None
-        elif self.is_ordered and message.id not in self.byzantine:
+                self.known[process.id][message] = None  # the attacker can use it for forgeries
+        elif self.is_ordered and message.id not in self.byzantine:  # ``id`` is the sender's
             stream = process.links.get(message.id)
             if stream is None or message not in stream:
                 return False
@@ -63,12 +69,13 @@ class Kernel(Cluster):
         return True
 
     def fire(self, process: Process, name: str, crash_after: int | None = None) -> bool:
+        """Let the timer ``name`` expire, after all the process's timers that are due earlier."""
         timers = process.timers
         if name not in timers:
             return False
         self.taken.append((steps.Timer, self.now_us, process, name, crash_after))
         due = timers[name]
-        is_alone = True
+        is_alone = True  # no other timer has expired in this step
         # An earlier timer may cancel or postpone this one, which then doesn't expire.
         while timers.get(name) == due:
             first, due_us = process.take_first_timer()
@@ -85,6 +92,8 @@ class Kernel(Cluster):
         return True
 
     def submit(self, process: Process, number: int, crash_after: int | None = None) -> bool:
+        """Offer a token. It can be offered again only to a protocol with a mempool, and only
+        while it is undecided."""
         token = token_text(number)
         is_repeatable = self.has_mempool and token not in self.log.values()
         if process.instance is None or (token in self.tokens and not is_repeatable):
@@ -98,6 +107,8 @@ class Kernel(Cluster):
     def restart(
         self, process: Process, torn: int = 0, amnesia: bool = False, crash_after: int | None = None
     ) -> bool:
+        """Crash a process if it runs, and boot it. ``torn`` unsynced writes survive, whereas
+        ``amnesia`` erases the whole disk, which only a Byzantine node may suffer."""
         if amnesia and not process.is_byzantine:
             return False
         self.taken.append((steps.Reboot, self.now_us, process, (torn, amnesia), crash_after))
@@ -116,11 +127,13 @@ class Kernel(Cluster):
         return True
 
     def slow_down(self, process: Process) -> bool:
+        """Make a disk slow: from now on, each of its syncs needs a step ``sync``."""
         self.taken.append((steps.SlowDisk, self.now_us, process, None, None))
         process.disk.is_slow = True
         return True
 
     def sync(self, process: Process, crash_after: int | None = None) -> bool:
+        """Finish the oldest running sync of a process's disk."""
         if process.instance is None or not process.disk.syncs:
             return False
         self.taken.append((steps.Sync, self.now_us, process, None, crash_after))
@@ -128,6 +141,7 @@ class Kernel(Cluster):
         return True
 
     def reset(self, process: Process, peer: Process) -> bool:
+        """Break and reopen an ordered link, which loses the messages in it."""
         if peer.id not in process.links or process.id not in peer.links:
             return False
         if process.instance is None or peer.instance is None:
@@ -172,8 +186,8 @@ class Kernel(Cluster):
         for peer in peers if self.is_ordered else ():
             self._connect(process, peer)
 
-    def _disconnect(self, one: Process, other: Process) -> None:
-        ends = [(one, other), (other, one)]
+    def _disconnect(self, process: Process, other: Process) -> None:
+        ends = [(process, other), (other, process)]
         # Both ends close before either hears of it, so that neither sends into the old connection.
         closed = [(end, peer) for end, peer in ends if end.links.pop(peer.id, None) is not None]
         for end, peer in closed:

@@ -1,7 +1,12 @@
-"""Runs a scenario that has a ``[schedule]``.
+"""Runs a scenario that has a ``[schedule]``: a list of *steps*, such as deliveries, time-outs and
+restarts, which a search for failures has usually saved.
 
-Disks, tokens, links, forged messages and the limits of a node follow the same rules as in a full
-run, except that the sizes of small messages are estimated.
+The *kernel* takes these steps with a user's consensus protocol alone, without a ledger or clients.
+Afterwards, a *healthy network* without faults continues the run, to show that the protocol still
+decides. The kernel's *journal* lists all events, and the *account* condenses it for people.
+
+Disks, submitted batches, links, forged messages and the limits of a node follow the same rules as
+in a full simulation, except that the sizes of small messages are estimated.
 
 The commands for runs accept a scenario with a ``[schedule]``, with these differences:
 
@@ -38,10 +43,11 @@ class Finished(NamedTuple):
     kernel: Kernel
     error: Exception | None = None
     skipped: tuple[int, ...] = ()
-    """The places of the impossible steps."""
+    """The positions in the schedule of the steps that were impossible."""
     has_decided: bool = False
-    """Whether the healthy network after the steps has decided."""
+    """Whether the nodes reached a decision on the healthy network after the steps."""
     unknown_names: tuple[UnknownName, ...] = ()
+    """The names in skipped steps that the protocol never used, and that may be misspelt."""
     first_healthy_step: int = 0
     """The number of the scenario's steps that were taken. Later ones are the healthy network's."""
     account_length: int | None = None
@@ -57,8 +63,8 @@ class Finished(NamedTuple):
 
 
 def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = False) -> Finished:
-    """Take the scenario's steps. If they violate nothing and the run ``recovers``, go on over a
-    healthy network. ``is_told`` keeps the kernel's journal."""
+    """Take the scenario's steps. With ``recovers``, go on over a healthy network if they violate
+    nothing. With ``is_told``, keep the journal, so that the run can be traced and described."""
     assert scenario.schedule is not None
     kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
     kernel.journal = TimedJournal(kernel) if is_told else None
@@ -71,7 +77,7 @@ def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = Fals
             if recovers and not kernel.judge.has_failed:
                 taken, entries = len(kernel.taken), len(kernel.journal or ())
                 has_decided = Recovery(kernel).decides()
-                if not kernel.judge.has_failed:  # a healthy end needs no telling
+                if not kernel.judge.has_failed:  # leave an uneventful end out of the account
                     account_length = entries
     except PROTOCOL_ERRORS as raised:
         error = raised

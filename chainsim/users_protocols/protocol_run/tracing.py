@@ -1,8 +1,12 @@
-"""Derives the trace of a finished run of the protocol alone from its kernel's journal.
+"""Derives a trace from a finished run of a user's consensus protocol without a ledger or clients.
 
-The records are those of a full run of a user's protocol, so that the timeline, Perfetto and the
-figures need no code of their own. The decision at index n counts as block n, without hashes.
-A twin is a node of its own, such as ``n1'``.
+During such a run, the *kernel* that drives it keeps only a *journal* of events and actions. This
+module converts the journal to the records of a full simulation, so that the timeline, the export to
+Perfetto and the statistics need no code of their own.
+
+A *turn* is one event at a node, with the actions that answer it. A *milestone* is a step of
+progress, such as a commit. The decision at index n counts as block n, without hashes. A *twin* (a
+second copy of a Byzantine validator) is a node of its own, such as ``n1'``.
 """
 
 from __future__ import annotations
@@ -35,8 +39,8 @@ from consensus.effects import Milestone
 
 
 def trace(finished: Finished, recorder: Recorder) -> MessageCounts:
-    """Pass the records of a run that ``is_told`` to the recorder, in the order of their times.
-    Return the numbers of its messages, which the recorder may not have asked for."""
+    """Pass a run's records to the recorder, in the order of their times. The run must have kept its
+    journal. Returns the counts of its messages, even if the recorder doesn't record messages."""
     kernel = finished.kernel
     turns = turns_of(kernel)
     routes = Routes(turns, finished.first_healthy_step)
@@ -68,7 +72,8 @@ class _Milestones:
     def of_event(self, turn: Turn) -> None:
         node, event = turn.process.name, turn.event
         if isinstance(event, journal.Booted):
-            # The run is over, so a breach must not fail it again; that of a Byzantine node doesn't.
+            # The rules only translate here, and must not raise for a breach again. Treating every
+            # node as Byzantine achieves that, because such a node merely falls silent.
             rules = NodeRules(self._kernel.shared, turn.process.id, is_byzantine=True)
             rules.begin(event.boot, self._kernel.program.greeting, lambda _reason: None)
             self._running[node] = rules
@@ -83,7 +88,7 @@ class _Milestones:
         at_us, node = turn.at_us, turn.process.name
         record, rules = self._recorder.record, self._running[node]
         if isinstance(action, Message):
-            if action.to:  # a message to the node itself is never signed
+            if action.to:  # a message only to the node itself is never signed
                 record(Signed(at_us, node, type_of(action), 0, action.round, action.index, b""))
             return
         if isinstance(action, wire.Note):
@@ -92,8 +97,11 @@ class _Milestones:
             return
         height = rules.decided
         for fact in rules.report(action):
-            assert isinstance(fact, Milestone)  # the rules ignore the claims of a Byzantine node
+            assert isinstance(
+                fact, Milestone
+            )  # for a Byzantine node, the rules return nothing else
             index, digest = fact.sequence, fact.digest
             record(Reached(at_us, node, fact.event, fact.view, index, digest, fact.cause))
+            # A new decision is also an executed block. Its hashes are empty, as there is no ledger.
             if fact.event == COMMITTED and index > height:
                 record(Executed(at_us, node, index, b"", b"", b"", digest, 0, replayed=False))

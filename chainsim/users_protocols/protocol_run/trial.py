@@ -1,9 +1,12 @@
-"""Tries events on a copy of a running ``Node``, and leaves the run as it is.
+"""Tries events on a copy of a running ``Node`` (a validator of a user's Python protocol), and
+leaves the run as it is.
 
-A ``Node`` is deterministic, so the copy shows what the node itself would do. A trial only advises
-the search: nothing in it is judged, and a step that the search then takes runs again. An external
-process can't be copied, and neither can a node that holds something which ``pickle``
-refuses, such as a lambda.
+The search for failures uses such a *trial* to look ahead, for example to see whether a message
+would make a node vote. A ``Node`` is deterministic, so the copy shows what the node itself would
+do. No check sees a trial; if the search then takes that step, it runs again on the real node.
+
+Copies are made from an *image*, a pickled snapshot of the node. So there are no trials for an
+external program, or for a node that holds something which ``pickle`` refuses, such as a lambda.
 """
 
 from __future__ import annotations
@@ -27,13 +30,15 @@ from chainsim.users_protocols.protocol_run.programs.program import Effects
 from chainsim.users_protocols.protocol_run.uncopyable import uncopyable_part
 
 MAX_TRIAL_EVENTS: Final = 200
-"""The events that may follow from one event at once. A node that needs more is left to the run."""
+"""The maximum number of immediate follow-up events (disk syncs, and messages to the node itself)
+after one event. A trial that needs more fails."""
 COPY_EVENTS: Final = 4
-"""The events that cost about as much as one copy of a node."""
+"""The cost of copying a node, as a number of events, for the search's count of its work."""
 
 
 def image_of(process: Process) -> NodeImage | None:
-    """The present state of a process, for any number of trials; None if it can't be copied."""
+    """Return a snapshot of a running validator, for any number of trials. Returns None if it can't
+    be copied, or has actions that wait for its disk."""
     if not isinstance(process.instance, NodeInstance) or process.instance.is_waiting:
         return None
     image = process.instance.image()
@@ -43,6 +48,8 @@ def image_of(process: Process) -> NodeImage | None:
 
 
 def _note_uncopyable(process: Process, *, loads: bool) -> None:
+    """Record which attribute prevents the copy, for a hint to the user. ``loads`` means that
+    unpickling failed, and not pickling."""
     if not process.uncopyable and isinstance(process.instance, NodeInstance):
         process.uncopyable = uncopyable_part(process.instance.node, loads=loads)
 
@@ -64,7 +71,7 @@ class Trial:
         self.writes: Final[list[Write]] = []
         self.decisions: Final[list[wire.Decide | wire.Snapshot]] = []
         self.has_failed = False
-        """Whether a handler has raised, or has not come to rest. The trial then shows nothing."""
+        """Whether a handler has raised, or events kept following. The results are then void."""
         cluster.trial_events += COPY_EVENTS
 
     def receive(self, message: Message) -> None:
@@ -84,14 +91,14 @@ class Trial:
         self._follow(self._running().timer(self._now_us, name))
 
     def restart(self) -> None:
-        """Crash, boot from the disk, and let a timer expire that is due at once."""
+        """Crash the copy and boot it from its disk. If a timer is due at once, let it expire."""
         if self.has_failed:
             return
         disk = self._process.disk
-        if self._copy is None:
+        if self._copy is None:  # no event was tried yet, so only the durable records survive
             self._decided = disk.decided
             records = disk.records
-        else:  # a trial syncs at once
+        else:  # in a trial, all writes become durable at once
             records = records_after(disk.records, [*disk.pending, *self.writes])
         boot = replace(
             self._image.boot, now_us=self._now_us, decided=self._decided, disk=tuple(records)
@@ -110,7 +117,8 @@ class Trial:
         return self._copy
 
     def _follow(self, effects: Effects) -> None:
-        """Keep a handler's effects, and run what follows at once, as the kernel would."""
+        """Record a handler's effects, and run the events that follow at once, as a real run
+        would."""
         copy = self._running()
         loopback: deque[Message] = deque()
         syncs = 0
@@ -122,7 +130,8 @@ class Trial:
                 else:
                     self._keep(effect, loopback)
             if self.has_failed:
-                # The signal that has ended an endless handler doesn't come a second time.
+                # The timer signal that interrupts an endless handler comes only once, so after a
+                # hang the whole run must end.
                 self._cluster.is_spent |= copy.has_hung
                 return
             if syncs:

@@ -1,4 +1,8 @@
-"""Names the attribute that keeps ``pickle`` from copying a node."""
+"""Names the attribute that keeps ``pickle`` from copying a node of a user's consensus protocol.
+
+The search for failures tries events on copies of nodes. If it can't copy one, it tells the user
+which attribute to change.
+"""
 
 from __future__ import annotations
 
@@ -17,9 +21,11 @@ MAX_DEPTH: Final = 8
 
 
 def uncopyable_part(node: Node, *, loads: bool) -> str:
-    """The path and type of the innermost part that fails, such as ``self.peers[...].lock (lock)``.
-    With ``loads``, the node can be pickled, but not unpickled."""
+    """Return the path and type of the innermost part that fails, as in ``self.peers[...].lock
+    (lock)``. Pass ``loads`` if the node can be pickled, but not unpickled."""
     path = "self"
+    # The objects along the path. The first is the node's link to the simulator, which is not
+    # copied.
     owners: list[object] = [vars(node)["_chainsim"], node]
     for _ in range(MAX_DEPTH):
         for step, part in _parts(owners[-1]):
@@ -33,8 +39,9 @@ def uncopyable_part(node: Node, *, loads: bool) -> str:
 
 
 def _parts(value: Any) -> Iterator[tuple[str, object]]:
-    """The items and attributes of a value. Keys are left out, since they differ between runs."""
-    with suppress(Exception):  # the author's methods may raise anything
+    """Yield (step of the path, part) for the items and attributes of a value. A step doesn't show
+    an item's key, since keys differ between runs."""
+    with suppress(Exception):  # the user's methods may raise anything
         if isinstance(value, Mapping):
             yield ".default_factory", getattr(value, "default_factory", None)
             yield from (("[...]", item) for item in value.values())

@@ -1,5 +1,8 @@
-"""The timeline of a run: each validator's events with their effects and causes.
+"""The *timeline* of a run, with which users debug a protocol: a list of *steps*, each of which is
+an event at a validator together with that validator's reaction.
 
-``collector`` builds ``steps`` from trace records, and ``stored`` reads saved ones. ``selection``
-picks the steps to show, by default those that ``causes`` ranks first, and ``view`` prints them.
+- ``steps`` defines the entries.
+- ``collector`` builds them from a run's trace, and ``stored`` reads saved ones.
+- ``causes`` ranks the steps by how well they explain a failure.
+- ``selection`` picks the steps to show, and ``view`` prints them.
 """

@@ -1,4 +1,12 @@
-"""The steps of a timeline, and how the events and effects of protocols are worded in them."""
+"""The entries of a run's *timeline*, the list of events with which users debug a protocol.
+
+A *step* is one event at a node, such as a received message, with the effects that answer it. Each
+event or effect is an ``Item``. The ``of_*`` functions build items from two sources: the JSON lines
+of a user's protocol (``wire``), and the events and effects of a built-in replica.
+
+A *token* is a string that stands for a batch of requests. A *claim* is a node's statement of an
+invariant, such as its vote in a round. A ``Node`` is a user's protocol in Python.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +27,20 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.external import Packet
 from consensus.messages import Batch, Message, Reply, Request
 
+# The values of ``Item.fate`` for a message that never left its sender, or that an attacker changed.
 UNSENT: Final = "not sent"
 ALTERED: Final = "altered"
 NO_OP: Final = "no-op"
+# Groups of values of ``Item.what``. "begins" and "ends" are those of faults.
 OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
 LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
 CHANGES: Final = (*OUTAGES, *LEADERSHIP, "write", "replace", "decide", "snapshot", "synced")
 MAX_TEXT: Final = 4_000
-"""The number of characters that are kept of one message or record."""
+"""The maximum number of characters that are kept of one message or record."""
 _NUMBER: Final = re.compile(r"\b[0-9a-f]*[0-9][0-9a-f]*\b")
+"""A decimal or hexadecimal number."""
 _TOKEN: Final = re.compile(r"\b[0-9a-f]{8}(?:[0-9a-f]{8})?\b")
+"""A token (16 hexadecimal digits) or a shortened digest (8)."""
 _IMPLIED: Final = frozenset(
     (
         "instance",
@@ -44,20 +56,23 @@ _IMPLIED: Final = frozenset(
         "mutable",
     )
 )
+"""The fields that are not shown, because they follow from the context or would be noise."""
 
 
 class Item(Struct, omit_defaults=True):
-    """An event or an effect. ``what`` is its type in the pipe protocol, or a milestone's name."""
+    """An event or an effect. ``what`` is its type, such as "send", or the name of a step of the
+    protocol, such as "prepared"."""
 
     what: str
     text: str = ""
     """The protocol's own data for a message or record; otherwise the other fields, for display."""
     kind: str = ""
+    """The kind of a message or record, or the rule of a claim."""
     peer: str = ""
     index: int = 0
     """The log position that it concerns; 0 if unknown."""
     fate: str = ""
-    """Why a message didn't arrive as the protocol sent it."""
+    """The reason why a message didn't arrive as the protocol sent it; empty if it did."""
     term: int | None = None
     tokens: tuple[str, ...] = ()
     """The tokens, or the digests of batches, that it contains or decides."""
@@ -69,7 +84,7 @@ class Item(Struct, omit_defaults=True):
     by: tuple[str, ...] = ()
     """The signers that a claim about a quorum lists."""
     synced_us: int = 0
-    """The end of the sync for which a ``Node``'s effect waited; 0 if it didn't wait."""
+    """The time at which the disk sync that a ``Node``'s effect waited for ended; 0 for no wait."""
 
     @property
     def shape(self) -> tuple[str, str]:
@@ -83,7 +98,7 @@ class Item(Struct, omit_defaults=True):
 
 
 class TimelineStep(Struct, omit_defaults=True):
-    """One timeline entry: an event at node ``lane`` with its effects, or a fault (no ``lane``)."""
+    """An event with its effects. ``lane`` is the id of its node, or empty for a fault."""
 
     number: int
     at_us: int
@@ -91,7 +106,7 @@ class TimelineStep(Struct, omit_defaults=True):
     event: Item
     effects: list[Item] = []
     cause: int = 0
-    """The step that sent the message or began the sync; 0 if none."""
+    """The number of the step that sent this message, or that began this disk sync; 0 if none."""
     height: int = 0
     """The last block that the node executed or installed before its next step; 0 if none."""
 
@@ -121,6 +136,7 @@ class Timeline(Struct):
     is_cut: bool = False
     """Whether the run went on after the last step."""
     format: Literal[1, 2] = 1
+    """The version of the saved file. ``stored.py`` upgrades version 1."""
 
 
 def in_python(line: wire.Line) -> wire.Line:
@@ -136,6 +152,7 @@ def in_python(line: wire.Line) -> wire.Line:
 
 
 def _source(data: Raw | bytes) -> Raw:
+    """Rewrite a ``Node``'s JSON value as Python source, or return it unchanged if it is invalid."""
     try:
         return Raw(source_of(msgspec.json.decode(data)).encode())
     except (ValueError, TypeError, RecursionError):  # an attacker may send anything
@@ -176,7 +193,8 @@ def of_line(line: wire.Line, node: str) -> Item:
 
 
 def of_message(what: str, peer: str, message: Message, *, is_node: bool = False) -> Item:
-    """Convert the sending or receipt of a message to a timeline item."""
+    """Convert the sending or receipt of a message to a timeline item. A ``Packet`` wraps a message
+    of a user's protocol, which is shown as Python if ``is_node``."""
     if isinstance(message, Packet):
         text = _text(_source(message.data) if is_node else Raw(message.data))
     else:
@@ -237,7 +255,7 @@ def claimed_value(claim: do.Claim) -> str:
 
 
 def tokens_in(data: str) -> tuple[str, ...]:
-    """Extract the request tokens and digests from an external protocol's free-form data."""
+    """Return the distinct tokens and digests that appear in the text of a message or record."""
     return tuple(dict.fromkeys(_TOKEN.findall(data)))
 
 
@@ -249,9 +267,11 @@ def shortened(text: str, length: int = MAX_TEXT) -> str:
 
 
 def _fields(value: Any, *hidden: str) -> str:
-    """A struct as ``name=value`` pairs, without defaults and without what the context implies."""
+    """Format a struct as ``name=value`` pairs, without defaults and ``_IMPLIED`` or hidden
+    fields."""
     if not isinstance(value, Struct):
         return shortened(_text(value))
+    # The defaults belong to the last fields, so both lists are paired from their ends.
     defaults = dict(
         zip(value.__struct_fields__[::-1], value.__struct_defaults__[::-1], strict=False)
     )
@@ -264,6 +284,7 @@ def _fields(value: Any, *hidden: str) -> str:
 
 
 def _text(value: Any) -> str:
+    """Format a value briefly. Bytes, such as a digest, are cut to 8 hexadecimal digits."""
     match value:
         case Raw():
             return bytes(value).decode(errors="replace")

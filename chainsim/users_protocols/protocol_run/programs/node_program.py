@@ -1,6 +1,11 @@
-"""Serves a run of the protocol alone from a ``Node`` class, without JSON lines.
+"""Lets the kernel run a user's consensus protocol that is a Python subclass of ``Node``.
 
-Its port keeps the order of a node's actions and lets them wait for the disk, as in a full run.
+The *kernel* runs a protocol alone, without a ledger or clients. ``program.py`` defines and
+documents the interfaces that it needs. For speed, handlers are called directly, without lines of
+JSON. A node's *port* collects its actions, and lets them wait for the disk as in a full simulation.
+
+A search for failures also makes *trials*: it saves a node's state as an *image*, and tries events
+on a copy (``NodeCopy``) without affecting the run.
 """
 
 from __future__ import annotations
@@ -28,7 +33,8 @@ from nodes.byzantine.forging.signed_parts import Layout
 
 
 class NodeProgram:
-    """Implements ``Program``. Payloads and records are ``Packed``."""
+    """Implements ``Program``. Messages and disk records are ``Packed``, so no node can alter
+    them."""
 
     def __init__(self, protocol: str) -> None:
         self._host: Final = ObjectHost(protocol)
@@ -48,7 +54,7 @@ class NodeProgram:
     def fail(self, kind: str, what: str, node: str) -> NoReturn:
         if kind == "panic":
             self._host.fail_in_handler(node)
-        self._host.error = None  # that of a Byzantine node
+        self._host.error = None  # an earlier exception of a Byzantine node must not be shown
         self._host.fail(kind, f"at node {node} {what}")
 
     def document(self, payload: Packed) -> Any:
@@ -73,7 +79,7 @@ class NodeProgram:
 
 
 class NodeInstance:
-    """Implements ``Instance``."""
+    """Implements ``Instance``: one ``Node`` object, from its boot to its crash."""
 
     node: Node
     _port: ObjectPort
@@ -99,7 +105,7 @@ class NodeInstance:
         self.node.on_boot([unpacked(record, self._host.codec) for record in disk])
 
     def receive(self, now_us: int, message: Message) -> Effects:
-        # This repeats ``_call``, because nine of ten events are messages.
+        # ``_call`` is inlined here for speed, because nine of ten events are messages.
         port = self._port
         payload = message.payload
         port.now_us = now_us
@@ -130,7 +136,7 @@ class NodeInstance:
 
     def state(self) -> dict[str, Any]:
         state = {}
-        # A codec of its own keeps the names of the run's classes as they are.
+        # Use a new codec, so that the run's codec doesn't learn further names of classes.
         codec = Codec(self._host.greeting.signers)
         for name, value in vars(self.node).items() if hasattr(self, "node") else ():
             if not hasattr(Node, name):
@@ -139,9 +145,9 @@ class NodeInstance:
         return state
 
     def image(self) -> NodeImage | None:
-        """The node's present state; None if it can't be copied."""
+        """Return a snapshot of the node's state, or None if it can't be pickled."""
         attributes = vars(self.node)
-        port = attributes.pop("_chainsim")
+        port = attributes.pop("_chainsim")  # the port belongs to the run, and is not copied
         try:
             # One call copies the whole object, so that its parts can refer to it and to each other.
             pickled = pickle.dumps(self.node, pickle.HIGHEST_PROTOCOL)
@@ -162,6 +168,7 @@ class NodeInstance:
         return port.take_effects()
 
     def _panic(self, error: BaseException) -> Effects:
+        """Keep a handler's exception, and return the effect that reports it."""
         self._host.keep_error(error, self._port.boot.id)
         return [wire.Panic(type(error).__name__)]
 

@@ -1,4 +1,11 @@
-"""The port of a ``Node`` in a run of the protocol alone, which passes objects and no JSON lines."""
+"""A faster ``Port`` for runs of a user's Python protocol without a ledger or clients.
+
+A *port* receives the calls of one ``Node``, such as ``send`` and ``store``, and queues them as
+effects. The base class encodes each as JSON, whereas this one keeps Python objects.
+
+A message's *labels* are its kind, round and log index, by which faults select it. Its *mutable*
+fields are those that a Byzantine sender may forge.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +31,7 @@ from chainsim.users_protocols.protocol_run.programs.sharing import Packed, packe
 
 _NO_DATA: Final = msgspec.Raw(b"0")
 _examined: Final[set[Hashable]] = set()
+"""The sorts of message that ``_examine`` has already validated."""
 
 
 class ObjectPort(Port):
@@ -40,29 +48,31 @@ class ObjectPort(Port):
         index: int | None,
         _tokens: tuple[str, ...],
     ) -> Any:
+        """Wrap a message with its labels. ``term`` and ``index`` override those in its fields."""
         payload = packed(message, self.codec, "message")
-        kind, own_term, own_index = self._labels(message, payload)
+        kind, field_term, field_index = self._labels(message, payload)
         if term is not None or index is not None:
+            # This dummy effect only checks that both arguments are valid numbers.
             validated(wire.Send("", _NO_DATA, term, 0 if index is None else index))
-        term = own_term if term is None else term
-        index = own_index if index is None else index
+        term = field_term if term is None else term
+        index = field_index if index is None else index
         if mutable is not None and not isinstance(mutable, str | Mapping):
-            mutable = tuple(mutable)  # it may be a generator, and is read only for a lie
+            mutable = tuple(mutable)  # it may be a generator, and is read later, for a forgery
         if self._is_byzantine:
             self._examine(message, kind, mutable)
         round_ = term if _is_count(term) else UNLABELLED
         return Message(payload, kind, index if _is_count(index) else 0, round_, mutable)
 
     def _examine(self, message: object, kind: str, mutable: Mutable | None) -> None:
-        """Refuse wrong signers and mutable fields, as a full run does. That is slow, so only the
-        first message of each sort in this process is examined."""
+        """Raise ``ValueError`` if a message's signers or mutable fields are invalid, as the base
+        class does. That is slow, so only the first message of each sort is examined."""
         sort = self._fields.signer_keys, type(message), kind, mutable is None
         if sort not in _examined:
             self._fields.of(self.codec.encode(message, "message"), mutable)
             _examined.add(sort)
 
     def _labels(self, message: Any, payload: Packed) -> tuple[str, Any, Any]:
-        """A message's kind, and the values of its fields for the round and the index."""
+        """Return a message's kind, round and index. The last two are unvalidated, or None."""
         message_class: type = type(message)
         kind, round_field, index_field = _label_fields(message_class)
         if kind is None:  # plain data
@@ -102,7 +112,8 @@ class ObjectPort(Port):
 
 @cache
 def _label_fields(kind: Any) -> tuple[str | None, str, str]:
-    """The kind of the messages of a class, and its fields for their round and index, if any."""
+    """Return (message kind, name of the round field, name of the index field) for a class. A
+    missing field is "", and the kind is None for plain data such as a dict."""
     names = fields_of(kind)
     if names is None:
         return None, "", ""
@@ -114,4 +125,5 @@ def _label_fields(kind: Any) -> tuple[str | None, str, str]:
 
 
 def _is_count(value: object) -> TypeGuard[int]:
+    """Whether a value is in the range of ``wire.Count``, which JavaScript represents exactly."""
     return type(value) is int and 0 <= value < 1 << 53

@@ -1,4 +1,9 @@
-"""Serves a run of the protocol alone from a child process, through the pipe."""
+"""Lets the kernel run a user's consensus protocol that is an external command.
+
+The *kernel* runs a protocol alone, without a ledger or clients. ``program.py`` defines and
+documents the interfaces that it needs. Here, each event goes to a child process as a line of JSON,
+which it answers with a list of effects. One process runs all nodes.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from nodes.byzantine.forging.signed_parts import Layout
 
 
 class PipeProgram:
-    """Implements ``Program``. Payloads and records are JSON texts."""
+    """Implements ``Program``. Messages and disk records are JSON texts."""
 
     has_invariant: Final = False
 
@@ -36,6 +41,7 @@ class PipeProgram:
         return PipeInstance(self._child)
 
     def violation(self, _honest: Sequence[Any]) -> str:
+        # Only a protocol in Python can define an invariant.
         return ""
 
     def fail(self, kind: str, what: str, node: str) -> NoReturn:
@@ -53,11 +59,12 @@ class PipeProgram:
         return message.mutable or {}  # type: ignore[return-value]
 
     def grammar(self, _layout: Layout, _tokens: Container[str]) -> None:
+        # The program parses its messages itself, so forgeries need no check of their types.
         return None
 
 
 class PipeInstance:
-    """Implements ``Instance``."""
+    """Implements ``Instance``: one node in the child process, from its boot to its crash."""
 
     refuse_sends: Final = None
 
@@ -91,6 +98,8 @@ class PipeInstance:
         return {}
 
     def _ask(self, event: wire.Event) -> Effects:
+        """Send an event, and return its effects. Consecutive sends of the same message to several
+        receivers are merged into one ``Message``."""
         answer = self._child.exchange(wire.ENCODER.encode(event))
         if answer == b"[]":
             return ()
@@ -109,6 +118,6 @@ class PipeInstance:
 
 
 def _continues(broadcast: Message, send: wire.Send) -> bool:
-    """Whether a send repeats the previous one for a further receiver."""
+    """Whether ``send`` has the same message as ``broadcast``, for a further receiver."""
     is_alike = send.data == broadcast.payload and send.mutable == broadcast.mutable
     return is_alike and (send.kind or "") == broadcast.kind and send.to not in broadcast.to

@@ -1,7 +1,8 @@
-"""Passes a ``Node``'s values to other nodes and to its disk, so that none shares a mutable part.
+"""Keeps the nodes of a user's Python protocol from sharing mutable objects through their messages
+and disk records, although they all run in one process.
 
-A value that can't change is passed as it is, which is far quicker than a copy. Any other goes
-through the codec, as in a full run.
+An immutable value is passed as it is, which is far quicker than a copy. Any other is encoded as a
+JSON *document* by the ``Codec``, and each reader decodes its own copy.
 """
 
 from __future__ import annotations
@@ -21,12 +22,13 @@ from chainsim.users_protocols.external.values import Codec, fields_of
 PART_BYTES: Final = 12
 """The usual JSON size of a field's name, its punctuation and a small number."""
 ESTIMATE_ERROR: Final = 64
-"""A value is measured exactly if this many times its estimated size would exceed the limit. Escapes
-make a text at most six times as long, which leaves room for very long names of fields."""
+"""A safe bound on the ratio of a value's true JSON size to its estimate. A value is measured
+exactly if it could exceed the size limit by this ratio. Escapes make a text at most six times as
+long, and the rest of the margin is for very long names of fields."""
 
 _last_immutable: Final[dict[type, tuple[Any, int]]] = {}
-"""The last part of each type that proved immutable, and its size. Nodes put one certificate into
-many values."""
+"""A cache with the last object of each type that proved immutable, and its size. It helps because
+nodes put the same certificate into many messages."""
 
 
 class Packed(msgspec.Struct, frozen=True):
@@ -39,19 +41,20 @@ class Packed(msgspec.Struct, frozen=True):
     """Whether ``value`` is a JSON document, from which each reader builds its own copy."""
 
     def __len__(self) -> int:
-        """The size in bytes, as the JSON text of a child process has it."""
+        """The size in bytes, so that size limits can treat this like a JSON text."""
         return self.size_bytes
 
 
 def packed(value: Any, codec: Codec, place: str) -> Packed:
-    """Protect ``value`` against changes. Raises ``TypeError`` and ``Oversized``."""
+    """Protect ``value`` against changes. Raises ``TypeError`` and ``Oversized``, whose messages
+    call the value ``place``, such as "message" or "record"."""
     kind: type = type(value)
     read = _reader_of(kind)
     try:
         parts = (value,) if read is None else read(value)
         estimate = _immutable_size(parts, limits.MAX_VALUE_BYTES // ESTIMATE_ERROR)
     except RecursionError:
-        estimate = None  # the codec explains it
+        estimate = None  # the codec below raises a clearer error
     if estimate is not None:
         return Packed(value, estimate, False)
     document = codec.encode(value, place)
@@ -64,26 +67,28 @@ def unpacked(value: Packed, codec: Codec) -> Any:
 
 
 def _immutable_size(parts: Iterable[Any], max_bytes: int) -> int | None:
-    """Estimate the JSON size of some values. None if one can change, or if they are too large."""
+    """Estimate the JSON size of ``parts``. Returns None if one is mutable, or if they exceed
+    ``max_bytes``."""
     size = 0
     for part in parts:
         kind: type = type(part)
         size += PART_BYTES
         if kind is int:
-            size += part.bit_length() >> 2
+            size += part.bit_length() >> 2  # about its number of decimal digits
         elif kind is str:
             size += len(part)
         elif kind is bytes:
-            size += 2 * len(part)
+            size += 2 * len(part)  # in hexadecimal
         elif part is not None and kind is not bool:
             last = _last_immutable.get(kind)
             if last is None or last[0] is not part:
                 read = _reader_of(kind)
-                # The room shrinks, since parts that a value shares could make the walk endless.
-                own = None if read is None else _immutable_size(read(part), max_bytes - size)
-                if own is None:
+                # Pass on only the remaining bytes. That bounds the walk even if a value refers to
+                # the same part very many times.
+                inner = None if read is None else _immutable_size(read(part), max_bytes - size)
+                if inner is None:
                     return None
-                last = _last_immutable[kind] = part, own
+                last = _last_immutable[kind] = part, inner
             size += last[1]
             if size > max_bytes:
                 return None
@@ -92,7 +97,7 @@ def _immutable_size(parts: Iterable[Any], max_bytes: int) -> int | None:
 
 @cache
 def _reader_of(kind: Any) -> Callable[[Any], Iterable[Any]] | None:
-    """A function that lists the parts of a value of an immutable type; None for other types."""
+    """Return a function that lists the parts of a value of type ``kind``; None if it is mutable."""
     if kind is float or issubclass(kind, Enum):
         return lambda _value: ()
     names = fields_of(kind)
