@@ -1,4 +1,4 @@
-"""The log for operators: one line for each event, with a level and named fields.
+"""The log that ``chainsim node`` writes for operators: one line per event, with named fields.
 
 Each kind of warning or error is limited to ten lines in ten seconds, and ``not_logged`` counts the
 rest. Lines are also dropped if standard error is a full pipe.
@@ -117,6 +117,9 @@ def _quoted(text: str) -> str:
 
 
 class _RateLimit(logging.Filter):
+    """Passes ``BURST`` warnings or errors of each name per window of ``QUIET_S`` seconds. The first
+    line of the next window says how many were dropped."""
+
     def __init__(self) -> None:
         super().__init__()
         self._seen: Final[dict[object, tuple[float, int]]] = {}

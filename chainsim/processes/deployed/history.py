@@ -1,4 +1,9 @@
-"""Reads one node's trace files, across restarts, as a single sequence of records."""
+"""Reads the trace of one deployed node, across restarts, as a single sequence of records.
+
+A node writes one numbered trace file, or *journal*, per start. ``chainsim collect`` merges the
+histories of all nodes and checks them. A kill or a power cut can cut a journal short, which is
+called a *break* here. ``History`` then supplies the records that the checks would miss.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +28,7 @@ from nodes.effects import BlockExecuted
 SILENT_US: Final = 3 * REPORT_US
 """A process that records nothing for this long counts as paused or down."""
 NOT_RECORDED: Final = "not-recorded"
+"""The reason in a ``Refused`` record that stands in for a result which the trace has lost."""
 
 
 class History:
@@ -34,6 +40,7 @@ class History:
         self.node: Final = node
         sizes = {path: path.stat().st_size for path in folder.journals(node)}
         self.journals: Final = {path: size for path, size in sizes.items() if size}
+        """The size of each journal that is not empty."""
         self.is_complete: Final = all(int(path.stem) == n for n, path in enumerate(sizes, 1))
         """Whether no journal before the last one is missing."""
         self._last_journal: Final = max(sizes, default=None)
@@ -43,20 +50,20 @@ class History:
         self._unanswered: Final[dict[int, Path]] = {}
         """For each request without a result: the last journal in which it was sent."""
         self.lost_results: dict[int, Path] = {}
-        """The unanswered requests that ``records`` closes at the end of that journal."""
+        """The part of ``_unanswered`` for which ``records`` adds a ``NOT_RECORDED`` refusal."""
         self.after_break: Final[dict[int, int]] = {}
         """Request number -> start time of its journal, if the previous journal is truncated."""
-        self.last_us = -(1 << 62)
+        self.last_us = -(1 << 62)  # the time of the latest record; far in the past before the first
         self.height = 0
         self.status = NodeStatus(up=True, view=0, active=True, executed=0)
         self.snapshot: Snapshot | None = None
         """The state at the last shutdown; None if the process was killed or still runs. It is
         also valid while ``records`` is suspended at a ``down`` record."""
         self.access: Access | None = None
-        """The keys in the journal that ``records`` is reading; None for an earlier release."""
+        """The admitted keys that the current journal lists; None if its release recorded none."""
         self.traffic = Traffic()
         self.unrecorded: Final[dict[Path, range]] = {}
-        """By journal: the heights that the node had at its start, but no earlier journal shows."""
+        """By journal: the heights that the node had when it began, but no earlier journal shows."""
         self._lost: Mapping[int, Block] = {}
         self._stored_height = 0
 
@@ -71,9 +78,12 @@ class History:
         return self._clean != self._all_journals
 
     def close_settled(self, executed: Container[int], unrecorded: Iterable[int]) -> None:
-        """Makes ``records`` end the ``executed`` requests whose results the trace lacks, unless the
-        client was still waiting at its last shutdown. It also ends those before an ``unrecorded``
-        request, since a call first settles earlier ones. Iterate ``records`` once before this."""
+        """Fills ``lost_results`` with the requests that have ended without a result in the trace.
+
+        ``executed`` are the numbers of this client's requests in the chain. They have ended, unless
+        the client still waited at its last shutdown. ``unrecorded`` are the numbers that are in the
+        chain but in no trace. All requests before one of them have ended too, because ``submit``
+        awaits earlier requests first. Iterate ``records`` once before this."""
         latest = max(unrecorded, default=0)
         self.lost_results = {
             number: path
@@ -85,14 +95,15 @@ class History:
     def gave_up(self, executed: Container[int]) -> bool:
         """Whether a client shut down while it waited for a request that is not ``executed``."""
         return any(
-            n not in executed and n not in self.lost_results and it in self._clean
-            for n, it in self._unanswered.items()
+            n not in executed and n not in self.lost_results and path in self._clean
+            for n, path in self._unanswered.items()
         )
 
     def records(self) -> Iterator[Record]:
         """Yields records in time order, with a ``down`` record after each trace file. Requests that
         a client resent after a restart appear once. Raises ``Unusable``."""
         self.last_us, self.traffic = -(1 << 62), Traffic()
+        # Request number -> time of its first submission; None once its result was yielded.
         sent_us: dict[int, int | None] = {}
         self.height, paths = 0, list(self.journals)
         for path, following in zip(paths, [*paths[1:], None], strict=False):
@@ -126,14 +137,15 @@ class History:
         return int(path.stem) > 1 and before not in self._clean
 
     def last_request(self) -> Record | None:
-        """A client's most recent submission, result or refusal record."""
+        """Returns a client's most recent submission, result or refusal record."""
         kinds = (Submitted, records.Final, records.Refused)
         for path in reversed(self.journals):
-            if found := [entry for entry in self._entries(path) if isinstance(entry, kinds)]:
-                return found[-1]
+            if matches := [entry for entry in self._entries(path) if isinstance(entry, kinds)]:
+                return matches[-1]
         return None
 
     def _restored(self, heights: range) -> Iterator[Record]:
+        """Yields an execution record for each block at ``heights`` that ``restore`` supplied."""
         for block in filter(None, map(self._lost.get, heights)):
             self.last_us = max(self.last_us, block.header.time_us)
             self.height = block.header.height
@@ -142,8 +154,9 @@ class History:
     def _journal_records(self, path: Path, following: Path | None) -> Iterator[Record]:
         """Yields one trace file's records. Their times never decrease, but follow forward jumps of
         the wall clock, which may mean that the machine slept."""
+        # ``ahead_us`` is how far the wall clock has jumped ahead of the process's own clock.
         ahead_us, traffic, is_up = 0, Traffic(), False
-        before, is_first = self.height, self.last_us < -(1 << 61)
+        previous_height, is_first = self.height, self.last_us < -(1 << 61)
         self.snapshot, self.access, self.height = None, None, 0
         if is_first and self._lost and path in self.unrecorded:  # all before it is lost
             yield NodeChanged(0, self.node, "up")
@@ -171,8 +184,8 @@ class History:
             self.last_us, is_up = at_us, True
             if isinstance(entry, Executed | Installed):
                 self.height = entry.sequence
-                if entry.replayed and entry.sequence > before and not self._lost:
-                    self.unrecorded[path] = range(before + 1, entry.sequence + 1)
+                if entry.replayed and entry.sequence > previous_height and not self._lost:
+                    self.unrecorded[path] = range(previous_height + 1, entry.sequence + 1)
             if isinstance(entry, Record):
                 yield replace(entry, at_us=at_us)
         self.traffic += traffic

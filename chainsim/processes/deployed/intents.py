@@ -1,14 +1,18 @@
-"""A party's durable record of the transactions that it submitted (intents), and their results.
+"""A party's durable record of the transactions that it submitted, and of their results.
+
+With this file, ``chainsim submit`` can be repeated after a crash without paying twice.
+
+- A *call* is one submission, of one or more transactions.
+- An *intent* is one transaction of a call. Its *ticket* identifies it in this file.
+- A *request* is an intent that was signed and sent. It has a request number.
+- A *reference* is an idempotency key that the operator chose, such as ``invoice-17``.
 
 Intents are synced before the client connects, and a request's number before the request is sent. So
-an intent without a number was never sent. The file also maps each reference (an idempotency key) to
-its first transaction, which the ledger doesn't do under version 1 of its rules.
+an intent without a number was never sent. Each result is recorded before the client forgets its
+request, so a power cut can only make a request pending again.
 
-Each result is recorded before its request is forgotten. So a power cut can only make a request
-pending again.
-
-The ledger answers a repeated reference with ``E_DUP``, and ``submit`` takes the first result from
-that receipt's detail.
+The ledger answers a repeated reference with ``E_DUP``, whose detail has the first result. Under
+version 1 of its rules it stores no references, and only this file detects a repetition.
 """
 
 from __future__ import annotations
@@ -32,7 +36,8 @@ INTENTS: Final = "submissions.jsonl"
 FORGOTTEN: Final = "it is forgotten"
 """The result detail of a request whose reply the validators no longer keep."""
 LEFT_OUT: Final = "recovery left it out"
-"""The prefix of the result detail for a request that was lost when its chain was retired."""
+"""The prefix of the result detail for a request that was lost in a recovery, in which a successor
+chain replaces (*retires*) a chain that has lost its quorum."""
 
 
 class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
@@ -98,6 +103,7 @@ class Intent(msgspec.Struct, frozen=True):
     """The encoded transaction; empty for a request that is known only from a trace."""
     reference: str = ""
     written: bytes = b""
+    """The digest of the fields as typed, which stays the same when a time like "+20s" moves on."""
     on_ledger: bool = False
     """Whether the request carries the reference, so that sending it again is harmless."""
     relative: tuple[str, ...] = ()
@@ -105,10 +111,14 @@ class Intent(msgspec.Struct, frozen=True):
 
 
 class _Call(msgspec.Struct, tag="call"):
+    """A line of the file that records a call."""
+
     intents: list[Intent]
 
 
 class _Update(msgspec.Struct, tag="update"):
+    """A line of the file that records a request's number or result."""
+
     ticket: int
     result: Result
 
@@ -132,6 +142,7 @@ class Intents:
         """The tickets that the running client has queued. They will be sent unless it stops."""
         self._is_dirty = False
         data = self._path.read_bytes() if self._path.exists() else b""
+        # Text after the last newline is an interrupted write, which the next append replaces.
         *lines, torn = data.split(b"\n")
         self._size = len(data) - len(torn)
         for number, line in enumerate(lines, 1):
@@ -155,7 +166,7 @@ class Intents:
         ``pending`` are the request numbers that the client still retransmits. Unless the
         submission is ``concurrent``, it is refused if it doesn't repeat them all.
         """
-        call, fresh = list[Intent](), list[Intent]()
+        call, to_send = list[Intent](), list[Intent]()
         known, settled = set[int](), dict[int, Result]()
         for ticket, order in enumerate(orders, first.ticket):
             intent = Intent(
@@ -167,19 +178,23 @@ class Intents:
                 first.on_ledger,
                 order.relative,
             )
-            held = self.holder(order.reference)
-            if held is None:
-                fresh.append(intent)
-            elif held.operation != order.operation and not b"" != held.written == order.written:
+            first_use = self.holder(order.reference)
+            if first_use is None:
+                to_send.append(intent)
+            elif not _has_same_content(first_use, order):
                 settled[ticket] = Result(code=E_DUP, detail=CONFLICT)
-            elif held.on_ledger and self._is_in_doubt(held, first, pending):
-                intent = msgspec.structs.replace(intent, operation=held.operation, on_ledger=True)
-                fresh.append(intent)
-                if (result := self.result(held)).is_open:
-                    settled[held.ticket] = Result(number=result.number, detail="it was sent again")
+            elif first_use.on_ledger and self._is_in_doubt(first_use, first, pending):
+                # Sending it again is safe, because the ledger executes a reference only once.
+                operation = first_use.operation
+                intent = msgspec.structs.replace(intent, operation=operation, on_ledger=True)
+                to_send.append(intent)
+                if (result := self.result(first_use)).is_open:
+                    settled[first_use.ticket] = Result(
+                        number=result.number, detail="it was sent again"
+                    )
             else:
-                intent = held
-                known.add(held.ticket)
+                intent = first_use
+                known.add(first_use.ticket)
             call.append(intent)
         for intent in self.open(first.chain):
             if concurrent and self.result(intent).number in pending:
@@ -193,7 +208,7 @@ class Intents:
         self.begin(call)
         for ticket, result in settled.items():
             self.update(ticket, result)
-        return fresh, known
+        return to_send, known
 
     def _is_in_doubt(self, intent: Intent, first: Intent, pending: Collection[int]) -> bool:
         """Whether only the ledger can tell a sent transaction's outcome, as after a recovery."""
@@ -215,11 +230,12 @@ class Intents:
         self.unsigned.discard(ticket)
 
     def void_lost(self, last: Predecessor) -> None:
-        """Voids the results from blocks after ``last``, so that their references can be reused."""
-        for ticket, it in list(self.results.items()):
-            if it.chain == last.chain.hex() and (it.height or 0) > last.height:
-                detail = f"{LEFT_OUT}: it got {it.code} in block {it.height}, which is LOST"
-                self.update(ticket, Result(number=it.number, detail=detail))
+        """Voids the results from blocks that a recovery lost, so that their references can be
+        reused. ``last`` names the retired chain and its last recovered block."""
+        for ticket, result in list(self.results.items()):
+            if result.chain == last.chain.hex() and (result.height or 0) > last.height:
+                detail = f"{LEFT_OUT}: it got {result.code} in block {result.height}, which is LOST"
+                self.update(ticket, Result(number=result.number, detail=detail))
 
     def sync(self) -> None:
         if self._is_dirty:
@@ -230,7 +246,7 @@ class Intents:
         return self.results.get(intent.ticket) or Result()
 
     def holder(self, reference: str) -> Intent | None:
-        """The latest sent transaction that has, or may have, used ``reference``, if any."""
+        """Returns the latest queued or sent intent that may have used up ``reference``, if any."""
         for intent in reversed(self._by_reference.get(reference, {}).values()):
             if intent.ticket in self.unsigned:
                 return intent
@@ -241,13 +257,15 @@ class Intents:
         return None
 
     def open(self, chain: str) -> list[Intent]:
-        """The intents that were sent to ``chain`` and have no result yet."""
-        waiting = (self.by_ticket[ticket] for ticket, it in self.results.items() if it.is_open)
+        """Returns the intents that were sent to ``chain`` and have no result yet."""
+        tickets = (ticket for ticket, result in self.results.items() if result.is_open)
+        waiting = (self.by_ticket[ticket] for ticket in tickets)
         return [intent for intent in waiting if intent.chain == chain]
 
     def acknowledged(self, chain: str) -> int:
-        """The highest block of ``chain`` in which this party has a recorded result."""
-        return max((it.height or 0 for it in self.results.values() if it.chain == chain), default=0)
+        """Returns the highest block of ``chain`` in which this party has a recorded result."""
+        results = (result for result in self.results.values() if result.chain == chain)
+        return max((result.height or 0 for result in results), default=0)
 
     def _append(self, entry: _Call | _Update) -> None:
         line = msgspec.json.encode(entry) + b"\n"
@@ -270,6 +288,12 @@ class Intents:
             self.by_ticket[intent.ticket] = intent
             if intent.reference:
                 self._by_reference.setdefault(intent.reference, {})[intent.ticket] = intent
+
+
+def _has_same_content(intent: Intent, order: Order) -> bool:
+    """Whether both are the same transaction, either as encoded or as the operator typed it."""
+    is_typed_alike = bool(intent.written) and intent.written == order.written
+    return intent.operation == order.operation or is_typed_alike
 
 
 def is_conflict(result: Result) -> bool:

@@ -1,4 +1,8 @@
-"""``chainsim deploy --join``: makes a new institution's folder from a network's public files."""
+"""``chainsim deploy --join``: prepares a new institution to join a network that already runs.
+
+It copies the network's public files into a new *folder*, the directory from which the institution
+runs its client and node, and generates keys there. The members still have to admit those keys.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,7 @@ class Newcomer(NamedTuple):
     path: Path
     party_key: bytes
     site: Site | None
+    """The addresses on which the new validator listens for peers and serves metrics."""
     node_key: bytes | None
 
 
@@ -57,6 +62,7 @@ def join(public: Path, name: str, out: Path, hosts: Sequence[str], port: int) ->
         party_key = generate(new / folder.PARTY_KEY)
         if site is not None:
             node_key = generate(new / folder.NODE_KEY)
+            # The validators add this entry to their peers.toml, so that the node gets blocks.
             entry = f"\n{peer_toml(name, node_key)}observer = true\n"
             replace_file(new / folder.OBSERVER, entry.encode())
             Files(new / folder.DATA / name, name, formats(network.spec.declared)).format()
@@ -72,6 +78,7 @@ def join(public: Path, name: str, out: Path, hosts: Sequence[str], port: int) ->
 
 
 def _site(network: Folder, hosts: Sequence[str], port: int) -> Site | None:
+    """Returns the new validator's addresses, with metrics on the next port; None without a host."""
     if not hosts:
         return None
     if len(hosts) > 1:

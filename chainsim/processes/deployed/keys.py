@@ -1,4 +1,9 @@
-"""Private keys on disk, which only their owner can read."""
+"""Creates and replaces the private key files in a deployed institution's folder.
+
+The *party key* signs transactions. Its replacement, the *next key*, waits in a file of its own
+until the ledger accepts a KEY_ROTATE transaction. The *node key* signs a validator's votes. Only
+the owner can read these files.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +32,7 @@ def generate(path: Path) -> bytes:
 
 
 def rotation_body(folder: Folder) -> str:
-    """A KEY_ROTATE body for the party's next key; generates that key if it doesn't exist."""
+    """Returns the TOML body of a KEY_ROTATE to the next key, which it generates if necessary."""
     signer = folder.next_signer()
     key = generate(folder.path / NEXT_KEY) if signer is None else signer.public_key
     return f'new_public_key = "{key.hex()}"'
@@ -49,17 +54,20 @@ def adopt_next(folder: Folder) -> None:
 
 
 def renew(folder: Folder) -> tuple[bytes, bool]:
-    """Adds a validator key; returns (public key, whether the disk was lost). If it was lost,
-    formats a new disk and retires the old keys, which must not sign again (PBFT rule 25). Raises
-    ``Unusable`` and ``OSError``."""
+    """Adds a new node key; returns (its public key, whether the validator's vote log was lost).
+
+    If the log was lost, the old keys could contradict their earlier votes (rule 25 of the PBFT
+    specification). They are then set aside with the old data, and empty data files are created.
+    Raises ``Unusable`` and ``OSError``."""
     key, file = Ed25519PrivateKey.generate(), folder.path / NODE_KEY
     with folder.locked(folder.id) as journal:
         disk = folder.path / DATA / folder.id
         files = Files(disk, folder.id, formats(folder.spec.declared))
         is_lost = bool(files.open().forgotten)
-        for path in (file, disk) if is_lost else ():
-            if path.exists():
-                path.rename(path.with_name(f"{path.name}.retired-{int(journal.stem)}"))
+        if is_lost:
+            for path in (file, disk):
+                if path.exists():  # the number of this start's trace file makes the name unique
+                    path.rename(path.with_name(f"{path.name}.retired-{int(journal.stem)}"))
         save(file, key, file.read_bytes() + b"\n" if file.exists() else b"")
         if is_lost:
             files.format()

@@ -1,10 +1,11 @@
 """Follows the validator set, and connects to the validators that joined after the deployment.
 
-Such a validator announces its address in every handshake, and peers pass that on (``gate``). It
-dials all nodes of ``peers.toml`` itself, so only parties and other later validators dial it.
+The original nodes are listed in ``peers.toml``. A later validator is not, so it announces its
+signed address in every handshake, and its peers pass that on (see ``processes.gate``). Each node
+and client stores these addresses, with the newest validator set, in its file ``members.toml``.
 
-The announcement is signed, and the other members store it in ``members.toml`` when they next
-connect.
+A later validator dials all original nodes itself, so only clients and other later validators dial
+it.
 """
 
 from __future__ import annotations
@@ -28,11 +29,12 @@ from consensus.types import Committee, NodeId
 from scenarios.tables.table import Name
 
 YIELD_S: Final = 1.0
-"""Delay of one of two validators that dial each other, so that their calls don't cross."""
+"""If two later validators dial each other, the one with the greater id first waits this long, so
+that they don't open two connections at once."""
 
 
 def members_toml(members: Members) -> bytes:
-    """The text of ``members.toml``."""
+    """Returns the content of ``members.toml`` for ``members``."""
     lines = [
         "# The newest validator set that this folder has seen. chainsim keeps it up to date.",
         f"epoch = {members.epoch}",
@@ -52,32 +54,34 @@ class MemberTracker:
         self._driver: Final = driver
         self._nursery: Final = nursery
         self._addresses: Final[dict[NodeId, str]] = {}
-        own = folder.members.addresses.get(driver.id)
-        if own is not None:
-            driver.gate.announce(own, driver.role.signers)
+        own_address = folder.members.addresses.get(driver.id)
+        if own_address is not None:
+            driver.gate.announce(own_address, driver.role.signers)
         driver.gate.on_change = self._update
         self._dial(folder.members.addresses)
 
     def _update(self, committee: Committee) -> None:
+        """Dials the newly announced validators, and saves their addresses and the validator set."""
         folder, gate = self._folder, self._driver.gate
         announced = {}
-        for id_, each in gate.announced.items():
+        for id_, announcement in gate.announced.items():
             with suppress(Unusable, msgspec.ValidationError):
                 if id_ != folder.id and id_ not in folder.deployed:
-                    announced[msgspec.convert(id_, Name)] = str(address(each.address, id_))
+                    announced[msgspec.convert(id_, Name)] = str(address(announcement.address, id_))
         self._dial(announced)
         try:
             stored = folder.read_members()  # a node and a client may share the folder
             epoch, ids = max((stored.epoch, stored.validators), (committee.epoch, committee.ids))
             members = Members(epoch, ids, stored.addresses | announced)
             if members != stored:
-                private = folder.path / f".{MEMBERS}-{os.getpid()}"
-                replace_file(private, members_toml(members), sync_folder=False)
-                private.rename(folder.path / MEMBERS)
+                temporary = folder.path / f".{MEMBERS}-{os.getpid()}"
+                replace_file(temporary, members_toml(members), sync_folder=False)
+                temporary.rename(folder.path / MEMBERS)
         except (OSError, Unusable) as error:
             log.warning("members-not-saved", reason=str(error))
 
     def _dial(self, addresses: Mapping[NodeId, str]) -> None:
+        """Notes the addresses, and dials each new peer, unless this is an original node."""
         driver = self._driver
         for peer, place in addresses.items():
             dials = peer != driver.id and driver.id not in self._folder.deployed

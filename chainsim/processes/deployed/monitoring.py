@@ -1,7 +1,8 @@
-"""``/health`` and ``/metrics`` of a validator, over HTTP, in OpenMetrics text.
+"""The HTTP server with which operators monitor a deployed validator.
 
-The last line of ``/health`` has the values of the metrics ``chainsim_release``,
-``chainsim_rules_supported`` and ``chainsim_rules_version``.
+``/health`` answers 200 if the validator can take part in consensus, and else 503 with the reasons.
+Its last line names the chainsim release, and the versions of the ledger's rules that are supported
+and in force. ``/metrics`` has gauges and counters in the OpenMetrics text format.
 """
 
 from __future__ import annotations
@@ -35,23 +36,26 @@ class Monitored(ArchivingDriver):
     differing: dict[NodeId, list[str]]
     """By peer: the names of the settings that differ from this validator's."""
     counts: Counter[str]
+    """The numbers of executed transactions and of protocol events since the start, by name."""
     blocked: int
     """Number of writes that wait for disk space."""
 
 
 def health_problems(service: Monitored) -> list[str]:
-    """Reasons why the validator can't take part in consensus; empty if it is healthy."""
+    """Lists the reasons why the validator can't take part in consensus; empty if it is healthy."""
     node = service.validator
     committee = node.committee
     reached = sum(id_ == node.id or id_ in service.endpoint.connected for id_ in committee.ids)
-    newest, own = service.gate.committee, service.role.signers
-    # Up to f members may lag, and still admit it by the validator set of an earlier epoch.
+    # The gate, which admits connections, may know a later validator set than the node has executed.
+    newest, own_keys = service.gate.committee, service.role.signers
+    # A removed node may keep up to f connections, to members that lag in an earlier epoch.
     is_refused = sum(id_ in service.endpoint.connected for id_ in newest.ids) <= newest.f
     if is_refused and node.id not in service.folder.observers:
         if node.id not in newest:
             return [f"it is not in the validator set of epoch {newest.epoch}, and gets no blocks"]
-        if not any(newest.holds(node.id, it.public_key) for it in own):
+        if not any(newest.holds(node.id, key.public_key) for key in own_keys):
             return [f"its key is not in force in epoch {newest.epoch}, so it gets no blocks"]
+    # Each possible reason, and whether it applies.
     reasons = {
         f"halted: {node.halted}": bool(node.halted),
         "it is not in the validator set": (
@@ -74,6 +78,7 @@ def metrics(service: Monitored) -> str:
     node, traffic, counts = service.validator, service.traffic, service.counts
     view, _, height, stable = node.status()
     events, writes = service.backlog
+    # Name -> (help text, value)
     gauges = {
         "healthy": ("1 if /health answers 200", not health_problems(service)),
         "height": ("The last block that was executed", height),
@@ -97,6 +102,7 @@ def metrics(service: Monitored) -> str:
             routine.count_overdue(service.folder, node.ledger),
         ),
     }
+    # Name -> (help text, name of the label, count for each value of the label)
     counters: dict[str, tuple[str, str, Mapping[str, int]]] = {
         "transactions": ("Transactions executed", "", {"": counts["transactions"]}),
         "view_changes": ("Views or rounds left", "", {"": counts["view-change-started"]}),
@@ -148,6 +154,7 @@ class Monitor:
                 await stream.send_all(http.send(head) + body * (request.method != b"HEAD"))
 
     def _page(self, path: bytes) -> tuple[HTTPStatus, str, str]:
+        """Returns the (status, content type, text) of the response for a URL's path."""
         plain, node = "text/plain; charset=utf-8", self._service.validator
         if path == b"/metrics":
             return HTTPStatus.OK, OPENMETRICS, metrics(self._service)
@@ -162,12 +169,12 @@ class Monitor:
             f"version {node.ledger.rules_version} is in force\n"
         )
         observers = "".join(
-            f"observer {id_} {'is current' if it.is_current else 'lags'} at height {it.height}\n"
-            for id_, it in sorted((self._service.gate.own_followers() or {}).items())
+            f"observer {id_} {'is current' if lag.is_current else 'lags'} at height {lag.height}\n"
+            for id_, lag in sorted((self._service.gate.own_followers() or {}).items())
         )
         details = observers + release
-        if wrong := health_problems(self._service):
-            reasons = "; ".join((*wrong, *warnings))
+        if problems := health_problems(self._service):
+            reasons = "; ".join((*problems, *warnings))
             return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n{details}"
         return (
             HTTPStatus.OK,

@@ -1,4 +1,13 @@
-"""Turns an operator's text into transactions: script notation or JSON, alone or in a file."""
+"""Turns what an operator gives to ``chainsim submit`` into encoded transactions.
+
+An *order* is one unsigned transaction. It has a type, a *body* of fields in TOML or JSON, and
+optionally a *reference* (an idempotency key). A TRANSFER might have this body::
+
+    source = "a/cash", target = "b/cash", amount = "10.00 PKR"
+
+The ledger counts in *minor units*, such as cents, and in microseconds since the deployment, so
+amounts and times are converted. A *series* is an issued asset, such as a bond or a gold token.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +58,11 @@ from scenarios.workload.bodies import convert_amounts, convert_fields, read_body
 MAX_ORDERS: Final = 50_000
 """Limit on the transactions of one call; they must fit into the client's queue."""
 MAX_REFERENCE: Final = 128
+"""The maximum length of a reference, in characters."""
 _REFERENCE_BYTES: Final = 4 * MAX_REFERENCE + 16
+"""The space kept for a reference: up to four bytes per character, plus the field's encoding."""
 _UNKNOWN: Final = "?"
+"""Stands for the currency of a series that was defined after the genesis."""
 _RELATIVE: Final = re.compile(r"(?:now\s*)?\+\s*(.+)|in\s+(.+)|now")
 _TIMES: Final = 'a time from now like "+20s", or one with its zone like "2026-01-05T14:00:00+05:00"'
 
@@ -78,6 +90,8 @@ class ChainNow(NamedTuple):
 
 
 class _NoKeys(Keys):
+    """Refuses to derive keys from a seed, as a simulation does for a body that omits a key."""
+
     def _signer(self, use: str, id_: str) -> Signer:
         raise Unusable(f"--body: public_key is missing; give that of {id_} in hexadecimal")
 
@@ -137,12 +151,15 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
 
 
 def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Decimals) -> str:
-    """Rewrites a typed amount in plain notation, with a series in minor units. A node's folder
-    knows only the series of the genesis, so a face value must name its currency."""
+    """Rewrites an amount as the operator typed it in plain notation: a number and an asset.
+
+    A series is rewritten in minor units. Only the series of the genesis are known here, so the face
+    value of a later one must name its currency. ``tokens`` has the decimal places of the currencies
+    that the genesis defines itself. Doubts are appended to ``warnings``."""
     from scenarios.files.quantities.money_words import is_unit
 
     series = genesis_units(genesis).series
-    # The last word may be a later series, whose currency is unknown.
+    # The last word may name a series that was defined after the genesis.
     last = typed.strip().rpartition(" ")[2]
     is_unit_word = last in genesis.currencies or is_unit(last, frozenset(genesis.currencies))
     later = {last: _UNKNOWN} if last[:1].isalpha() and not is_unit_word else {}
@@ -160,7 +177,7 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
     if face:
         amount, currency = face
         unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
-        if len({places_of(it, tokens) for it in (currency, *genesis.currencies)}) > 1:
+        if len({places_of(code, tokens) for code in (currency, *genesis.currencies)}) > 1:
             raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
         if {*genesis.currencies} != {currency}:
             warnings.append(unknown)
@@ -175,7 +192,8 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
 
 
 def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[Order]:
-    """Builds orders from (place, dict of type, body and reference). Raises ``Unusable``."""
+    """Builds orders from pairs of a place for messages, such as "line 3", and a dict with ``type``,
+    ``body`` and ``reference``. Raises ``Unusable``."""
     if len(items) > MAX_ORDERS:
         raise Unusable(
             f"{len(items):,} transactions exceed the limit of {MAX_ORDERS:,}: split them"
@@ -197,7 +215,7 @@ def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[O
             raise Unusable(f"{place}: {error}") from None
         if (first := places.setdefault(order.reference, place)) != place:
             raise Unusable(f"{place}: {first} has the same reference; give each its own")
-        orders.append(order._replace(warnings=tuple(f"{place}: {it}" for it in order.warnings)))
+        orders.append(order._replace(warnings=tuple(f"{place}: {text}" for text in order.warnings)))
     return orders
 
 
@@ -214,6 +232,7 @@ def read_orders(folder: Folder | ChainNow, path: Path) -> list[Order]:
 
 
 def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
+    """Yields (place for messages, decoded JSON value) for each transaction in a file's text."""
     is_array = text.lstrip().startswith("[")
     for number, part in enumerate([text] if is_array else text.split("\n"), 1):
         if not part.strip():
@@ -231,6 +250,7 @@ def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
 
 
 def _fields(body: str) -> Any:
+    """Parses a body as JSON, or else as an inline TOML table. The outer braces are optional."""
     body = body.strip()
     table = body if body.startswith("{") else f"{{{body}}}"
     with suppress(ValueError, RecursionError):
@@ -250,11 +270,14 @@ def _encode(
     chain: ChainNow | None,
     warnings: list[str],
 ) -> bytes:
+    """Validates and encodes a transaction's fields. It also accepts the notation of exports."""
+
     def convert(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         if isinstance(type_, inspect.DateType) and isinstance(value, str):
             with suppress(ValueError):
                 return datetime.date.fromisoformat(value)
-        if key.endswith("_e4") and type(value) is int:  # as exports write it: already scaled
+        # A field with the suffix _e4 holds its number times 10,000. Exports write that integer.
+        if key.endswith("_e4") and type(value) is int:
             return Decimal(value).scaleb(-4)
         if isinstance(type_, inspect.BytesType) and isinstance(value, str) and value.endswith("="):
             with suppress(ValueError):
@@ -275,15 +298,15 @@ def _encode(
             raise Unusable(str(error)) from None
     if not RuleSet(rules_version).currency_decimals and (errors := from_minor(fields, LATER_CODES)):
         raise Unusable("; ".join(f"body.{error.path}: {error.message}" for error in errors))
-    wrong: list[str] = []
+    problems: list[str] = []
     read = read_body(
         type_name,
         fields,
         _NoKeys(0, "ed25519"),
-        lambda path, message: wrong.append(message if path == "tx" else f"{path}: {message}"),
+        lambda path, message: problems.append(message if path == "tx" else f"{path}: {message}"),
     )
     if read is None:
-        raise Unusable("; ".join(wrong))
+        raise Unusable("; ".join(problems))
     units = stated_units(type_name, fields, rules_version) or msgspec.UNSET
     operation = Transaction(read, units=units).encode()
     if len(operation) > MAX_OPERATION_BYTES:
@@ -302,8 +325,8 @@ def _block_time(place: str, value: Any, chain: ChainNow, warnings: list[str]) ->
             if chain.began_us is None:
                 raise Unusable(f'{place}: a simulation has no real time; write one like "+20s"')
             time_us = round(value.timestamp() * 1e6) - chain.began_us
-        elif isinstance(value, str) and (found := _RELATIVE.fullmatch(value.strip())):
-            time_us = now_us + parse_duration(found[1] or found[2] or "0s")
+        elif isinstance(value, str) and (offset := _RELATIVE.fullmatch(value.strip())):
+            time_us = now_us + parse_duration(offset[1] or offset[2] or "0s")
         elif isinstance(value, str):
             time_us = parse_duration(value)
             hint = f': "{value}" counts from the deployment, and "+{value}" from now'

@@ -1,4 +1,8 @@
-"""Turns the ledger's answers into results, and detects a reused reference (idempotency key).
+"""Turns the ledger's answers into the results that ``chainsim submit`` reports.
+
+An *intent* is a transaction that the party has recorded for sending. It may have a *reference*, an
+idempotency key that the ledger executes only once. Reusing a reference with the same content is a
+*repetition*, which returns the first result. Reusing it with other content is a *conflict*.
 
 The ledger compares exact contents, but a relative time such as ``"+600s"`` differs in each
 submission. If the folder has lost its record of the first submission, the client therefore fetches
@@ -26,7 +30,7 @@ from scenarios.values.units import LIFTED
 
 
 def to_sign(intent: Intent) -> bytes:
-    """The transaction to sign; it includes its reference if the ledger stores references."""
+    """Returns the encoded transaction to sign, with its reference if the ledger stores those."""
     transaction = decode(intent.operation)
     if transaction is None or not (intent.reference and intent.on_ledger):
         return intent.operation
@@ -36,7 +40,7 @@ def to_sign(intent: Intent) -> bytes:
 
 
 def final_result(intent: Intent, number: int, outcome: Outcome) -> Result:
-    """The result of an executed request; if its reference was used before, the first result."""
+    """Returns the result of an executed request; for a repetition, that of the first request."""
     sent = decode(to_sign(intent))
     if sent and (first := references.repeated(sent, outcome.code, outcome.detail)):
         return replace(result_from(first), repeated=True)
@@ -44,7 +48,7 @@ def final_result(intent: Intent, number: int, outcome: Outcome) -> Result:
 
 
 def result_from(first: Referenced) -> Result:
-    """The result that the ledger has recorded for a request."""
+    """Converts the ledger's record of a reference's first use into a ``Result``."""
     fields = msgspec.structs.asdict(first)
     del fields["content"]
     return Result(**fields | {"chain": first.chain.hex()})
@@ -58,22 +62,28 @@ def needs_lookup(intent: Intent, result: Result) -> bool:
     )
 
 
-def looked_up(intent: Intent, own: Result, first: Referenced, paid: Transaction | None) -> Result:
-    """The result of a submission that reuses a reference: the ``first`` result, or a conflict."""
+def looked_up(
+    intent: Intent, result: Result, first: Referenced, paid: Transaction | None
+) -> Result:
+    """Returns the result of an intent whose reference was used before: a repetition or a conflict.
+
+    ``result`` is the intent's result so far. ``first`` is the ledger's record of the first use, and
+    ``paid`` is the transaction of that use, if a validator supplied it."""
     sent, earlier = decode(intent.operation), named(result_from(first), paid)
     assert sent is not None, "a call with a reference has encoded its transaction"
     if paid is not None and paid.type == sent.type:
+        # Take the relative times from the first transaction, so that only the other fields count.
         times = {name: getattr(paid.body, name, None) for name in intent.relative}
         times = {name: time_us for name, time_us in times.items() if time_us is not None}
         sent = replace(sent, body=replace(sent.body, **times))
     if references.content_of(sent) == first.content:
         return replace(earlier, repeated=True)
     earlier = replace(earlier, reference=intent.reference, repeated=True)
-    return replace(own, code=E_DUP, detail=references.CONFLICT, first=earlier)
+    return replace(result, code=E_DUP, detail=references.CONFLICT, first=earlier)
 
 
 def unsent(order: Order) -> Result:
-    """The result of an order whose call timed out before its turn."""
+    """Returns the result of a transaction that timed out behind other calls, and was never sent."""
     return named(Result(reference=order.reference), decode(order.operation))
 
 
@@ -82,12 +92,14 @@ def named(result: Result, transaction: Transaction | None) -> Result:
     if transaction is None or result.type:
         return result
     body = _hexadecimal(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))
-    if isinstance(transaction.body, SeriesRestrict):  # Its None is no default, but lifts a limit.
+    # Here None means that a limit is removed, so it is shown rather than left out as a default.
+    if isinstance(transaction.body, SeriesRestrict):
         body |= dict.fromkeys(transaction.body.lifted, LIFTED)
     return replace(result, type=body.pop("type"), body=body)
 
 
 def _hexadecimal(value: Any) -> Any:
+    """Copies nested data with bytes as hexadecimal text, and without the fields that are None."""
     if isinstance(value, dict):
         return {key: _hexadecimal(item) for key, item in value.items() if item is not None}
     if isinstance(value, list | tuple):

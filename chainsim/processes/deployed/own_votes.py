@@ -3,6 +3,8 @@
 A validator logs each vote before sending it. So if a vote with its signature is later than all that
 it has logged or sent, its log is outdated, or another process uses its key. Peers send such votes
 in their handshakes, and in the certificates with which they help it to catch up.
+
+Such a validator could contradict its own earlier votes, so ``chainsim node`` stops it.
 """
 
 from __future__ import annotations
@@ -27,8 +29,8 @@ class OwnVotes:
         self._reached: Final = dict.fromkeys(("epoch", "view", "sequence"), 0)
         """The highest value of each field in any logged record or sent vote."""
         self._latest: Final[dict[NodeId, Signed]] = {}
-        for each in structs_in(log):
-            self.on_signed(each)
+        for logged in structs_in(log):
+            self.on_signed(logged)
 
     def on_signed(self, value: object) -> None:
         """Records a vote that the validator sends, or that is in its log."""
@@ -43,19 +45,20 @@ class OwnVotes:
         return self.evidence(sender, _votes_in(message))
 
     def latest_of(self, peer: NodeId, blocks: Iterable[Block]) -> Signed | None:
-        """The latest vote of ``peer`` in received messages or in the certificates of ``blocks``."""
+        """Returns the latest vote of ``peer`` in received messages or in ``blocks``."""
         votes: list[Signed] = [v for b in blocks for v in b.certificate.votes if v.sender == peer]
         votes += [self._latest[peer]] if peer in self._latest else []
         return max(votes, key=_position, default=None)
 
     def evidence(self, holder: NodeId, votes: Iterable[Signed]) -> str:
-        """Describes the first of ``votes`` that this validator signed but its log lacks, if any."""
+        """Describes the first of ``votes`` that this validator signed but its log lacks; empty if
+        there is none. ``holder`` is the peer that showed them."""
         role = self._role
         for vote in votes:
             is_own = vote.sender == role.node.id and vote.chain == role.spec.genesis.hash
             if (
                 is_own
-                and self._is_beyond(vote)
+                and self._is_later_than_log(vote)
                 and any(
                     role.spec.verifier.verify(signer.public_key, vote.signing_bytes, vote.signature)
                     for signer in role.signers
@@ -68,18 +71,21 @@ class OwnVotes:
                 )
         return ""
 
-    def _is_beyond(self, vote: Signed) -> bool:
+    def _is_later_than_log(self, vote: Signed) -> bool:
         reached = self._reached
-        # Rounds start again at each height, and the log forgets those of decided heights.
+        # Views are compared only if they never restart. A protocol with rounds, such as QBFT,
+        # restarts them at each height, and its log forgets those of decided heights.
         is_later_view = (
             not self._role.spec.declared.rounds
             and vote.epoch == reached["epoch"]
             and vote.slot()[0] > reached["view"]
         )
+        # A vote that is sent without waiting for the disk may be missing from an intact log.
         return vote.WAITS_FOR_DISK and (vote.sequence > reached["sequence"] or is_later_view)
 
 
 def _position(vote: Signed) -> tuple[int, int]:
+    """Returns the (sequence number, view) by which votes are ordered."""
     return vote.sequence, vote.slot()[0]
 
 

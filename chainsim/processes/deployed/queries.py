@@ -1,4 +1,8 @@
-"""Reads balances, receipts and due steps over a party's connections, without a transaction.
+"""The protocol with which a party reads from a deployed ledger, without sending a transaction.
+
+A party can ask for an account's balances, for a transaction's receipt, or for the *due steps*: the
+routine transactions, such as coupon payments, that should be sent by a date. ``respond`` is the
+validator's side, and ``Inquiry`` the party's. A validator's *tip* is its latest block.
 
 A validator signs its answer together with the question, which holds a fresh nonce. The party
 accepts an answer that f+1 validators give for one height. Their heights differ while blocks keep
@@ -6,7 +10,7 @@ coming, so the party asks again for the heights in their answers, and each valid
 that earlier state from its retained blocks. Due steps are always read from the latest state, so
 their height is a lower bound.
 
-These frames never reach a replica. They start with a byte that MessagePack doesn't use.
+Queries share the connections of consensus messages, but never reach the consensus code.
 """
 
 from __future__ import annotations
@@ -34,12 +38,13 @@ from nodes.validator import Validator
 from nodes.wal import decoded
 
 MARK: Final = b"\xc1"
+"""The first byte of queries and answers. Other messages are MessagePack, which never uses it."""
 KIND: Final = "QUERY"
 PAUSE_S: Final = 0.002
 """Pause after each answer, which limits the load that one party can cause."""
 POLL_S: Final = 0.01
 GRACE_S: Final = 1.0
-"""Time for which a party waits for the highest tip, before a lower agreed height will do."""
+"""For this long, a party insists on the highest reported tip. Then it accepts a lower height."""
 
 Kind = Literal["balance", "receipt", "due"]
 
@@ -49,7 +54,7 @@ class Question(msgspec.Struct, frozen=True):
 
     kind: Kind
     subject: Annotated[str, msgspec.Meta(max_length=256)]
-    """An account, one of the party's references or request numbers, or a date in ISO 8601."""
+    """An account, a reference (idempotency key) or request number of the party, or an ISO date."""
     nonce: Annotated[bytes, msgspec.Meta(max_length=16)]
     height: Annotated[int, msgspec.Meta(ge=0)] | None = None
     """The block height to read at; None for the validator's latest block."""
@@ -73,7 +78,7 @@ class Answer(msgspec.Struct, frozen=True):
     """None if the account doesn't exist, or the party may not read it."""
     receipt: Referenced | None = None
     due: routine.Due | msgspec.UnsetType = msgspec.UNSET
-    """Unset in other answers, whose signatures parties of earlier releases must verify."""
+    """Unset in other answers, so that earlier releases encode and verify the same bytes."""
 
 
 class PaymentState(msgspec.Struct, frozen=True):
@@ -84,11 +89,13 @@ class PaymentState(msgspec.Struct, frozen=True):
 
 
 class _Signed(msgspec.Struct, frozen=True):
+    """A validator's reply as it is sent. The signature covers the question and the answer."""
+
     question: Question
     answer: Answer
     signature: bytes
     operation: bytes = b""
-    """The transaction of the answer's receipt, which proves it by its digest. May be missing."""
+    """The encoded transaction of the answer's receipt, whose digest proves it. May be empty."""
     payment: PaymentState | None = None
     """The payment of that receipt at the validator's tip. Only the connection authenticates it,
     because parties of earlier releases must be able to verify the signature."""
@@ -108,7 +115,8 @@ async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> Non
     question = decoded(payload[1:], _QUESTIONS)
     if question is None or asker != driver.gate.client_of(party):
         raise InvalidFrame("invalid question")
-    signer = next((it for it in role.signers if node.committee.holds(node.id, it.public_key)), None)
+    in_force = (key for key in role.signers if node.committee.holds(node.id, key.public_key))
+    signer = next(in_force, None)
     if signer is not None and (answer := answer_of(node, party, question)):
         signature = signer.sign(_signing_bytes(role, asker, question, answer))
         operation, data = driver.entry_of(answer.receipt) if answer.receipt else (b"", {})
@@ -120,7 +128,7 @@ async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> Non
 
 
 def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
-    """A validator's answer to ``party``; None if it can't read at the question's height."""
+    """Returns a validator's answer to ``party``; None if it can't read at the question's height."""
     tip = node.ledger.height
     height = tip if question.height is None else question.height
     if not 0 <= tip - height <= len(node.chain):
@@ -130,7 +138,7 @@ def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
             until = datetime.date.fromisoformat(question.subject)
         except ValueError:
             raise InvalidFrame("invalid question") from None
-        reader = None if party in node.committee else party
+        reader = None if party in node.committee else party  # a validator may see everything
         due = routine.due_on(node.ledger, until, reader)
         return Answer(height, due=routine.with_costs(node.ledger, due, reader))
     if question.kind == "balance":
@@ -139,31 +147,34 @@ def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
 
 
 def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holding, ...] | None:
-    """An account's balances at ``height``; None unless ``party`` owns it, keeps it or validates."""
+    """Returns an account's balances at ``height``. Returns None unless ``party`` is the account's
+    owner, its custodian or a validator."""
     account = node.ledger.get(ACCOUNT, id_)
     if account is None or not (
         party in (account.owner, account.custodian) or party in node.committee
     ):
         return None
-    held: dict[str, Counter[str]] = {
-        asset: Counter(free=it.free, reserved=it.reserved, frozen=it.frozen, pledged=it.pledged)
-        for holder, asset, it in node.ledger.holdings()
+    balances: dict[str, Counter[str]] = {
+        asset: Counter(free=b.free, reserved=b.reserved, frozen=b.frozen, pledged=b.pledged)
+        for holder, asset, b in node.ledger.holdings()
         if holder == id_
     }
+    # Undo the postings of the blocks after ``height``.
     for block in node.chain.between(height + 1, node.ledger.height):
         for receipt in (*block.receipts, *block.system_receipts):
             for posting in receipt.postings:
                 if posting.account == id_:
-                    held.setdefault(posting.asset, Counter())[posting.partition] -= posting.delta
+                    parts = balances.setdefault(posting.asset, Counter())
+                    parts[posting.partition] -= posting.delta
     return tuple(
-        Holding(asset, it["free"], it["reserved"], it["frozen"], it["pledged"])
-        for asset, it in sorted(held.items())
-        if any(it.values())
+        Holding(asset, parts["free"], parts["reserved"], parts["frozen"], parts["pledged"])
+        for asset, parts in sorted(balances.items())
+        if any(parts.values())
     )
 
 
 def only_as_number(number: int) -> str:
-    """The subject that asks for a request number. It is too long to be taken for a reference."""
+    """Returns a subject that can only mean a request number: zeros pad it beyond any reference."""
     return str(number).zfill(MAX_REFERENCE + 1)
 
 
@@ -174,22 +185,25 @@ def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenc
     if first is not None:
         return first if first.chain != chain or first.height <= height else None
     number = subject.lstrip("0")
-    for block in node.chain.between(1, height) if number.isdecimal() else ():
-        for it in block.receipts:
-            if (it.client, str(it.number)) == (party, number) and it.code not in _NOT_ITS_OWN:
+    if not number.isdecimal():
+        return None
+    for block in node.chain.between(1, height):
+        for receipt in block.receipts:
+            is_match = (receipt.client, str(receipt.number)) == (party, number)
+            if is_match and receipt.code not in _IGNORED_CODES:
                 return Referenced(
                     content=b"",
                     chain=chain,
-                    number=it.number,
-                    height=it.height,
-                    index=it.index,
-                    code=it.code,
-                    detail=it.detail,
+                    number=receipt.number,
+                    height=receipt.height,
+                    index=receipt.index,
+                    code=receipt.code,
+                    detail=receipt.detail,
                 )
     return None
 
 
-_NOT_ITS_OWN: Final = ("E_SIG", "E_CHAIN", "E_NONCE")
+_IGNORED_CODES: Final = ("E_SIG", "E_CHAIN", "E_NONCE")
 """The receipt codes of forged and duplicate requests, which a receipt lookup ignores."""
 
 
@@ -202,48 +216,50 @@ class Inquiry:
         self._question: Final = Question(kind, subject, secrets.token_bytes(16))
         self._floor: Final = floor
         self._tips: Final[dict[NodeId, int]] = {}
-        self._asked: set[int] = set()
-        self._answers: Final[dict[NodeId, dict[int, Answer]]] = {}
+        self._asked: set[int] = set()  # the heights for which the question is repeated
+        self._answers: Final[dict[NodeId, dict[int, Answer]]] = {}  # by validator, then by height
         self._operations: Final[dict[NodeId, bytes]] = {}
         self._payments: Final[dict[NodeId, PaymentState | None]] = {}
 
     def take(self, sender: NodeId, payload: bytes) -> None:
         """Counts an answer if a committee member signed it for this query."""
-        driver, it = self._driver, decoded(payload[1:], _ANSWERS)
+        driver, reply = self._driver, decoded(payload[1:], _ANSWERS)
         committee = driver.gate.committee
-        if it is None or sender not in committee:
+        if reply is None or sender not in committee:
             return
-        height = it.answer.height
-        if it.question == self._question:
+        height = reply.answer.height
+        if reply.question == self._question:
             is_tip = True
-        elif it.question == msgspec.structs.replace(self._question, height=height):
+        elif reply.question == msgspec.structs.replace(self._question, height=height):
             is_tip = False
         else:
             return
-        signed = _signing_bytes(driver.role, driver.id, it.question, it.answer)
-        if driver.role.spec.verifier.verify(committee.public_key(sender), signed, it.signature):
-            if it.operation:
-                self._operations[sender] = it.operation
-            self._payments[sender] = it.payment
+        signed = _signing_bytes(driver.role, driver.id, reply.question, reply.answer)
+        if driver.role.spec.verifier.verify(committee.public_key(sender), signed, reply.signature):
+            if reply.operation:
+                self._operations[sender] = reply.operation
+            self._payments[sender] = reply.payment
             if is_tip:
                 self._tips[sender] = height
+            # Answers for other heights are dropped, so that a validator can't fill the memory.
             kept = self._asked.union(self._tips.values())
-            answers = self._answers.get(sender, {}) | {height: it.answer}
-            self._answers[sender] = {at: each for at, each in answers.items() if at in kept}
+            answers = self._answers.get(sender, {}) | {height: reply.answer}
+            self._answers[sender] = {at: answer for at, answer in answers.items() if at in kept}
 
     async def run(self) -> Answer:
         """Repeats the query until enough validators give the same answer."""
-        endpoint, patience_s = self._driver.endpoint, 0.1
+        endpoint, wait_s = self._driver.endpoint, 0.1
         await until(lambda: endpoint.connected)
         grace_ends_s = trio.current_time() + GRACE_S
         while True:
             self._tips.clear()
             self._ask(None)
-            with trio.move_on_after(patience_s):
+            with trio.move_on_after(wait_s):
                 await until(lambda: self._tips.keys() >= set(endpoint.connected))
             tips = set(self._tips.values())
             self._asked = {height for height in tips if height >= self._floor}
-            # A quorum's highest tip also covers the payments that others were told of.
+            # Any f+1 validators overlap a quorum, so its highest tip also covers the payments that
+            # were confirmed to other parties.
             lowest, committee = self._floor, self._driver.gate.committee
             if trio.current_time() < grace_ends_s:
                 if len(self._tips) < committee.quorum:
@@ -253,23 +269,23 @@ class Inquiry:
             if self._agreed(lowest) is None:
                 for height in self._asked:
                     self._ask(height)
-            with trio.move_on_after(patience_s):
+            with trio.move_on_after(wait_s):
                 while (answer := self._agreed(lowest)) is None:
                     await trio.sleep(POLL_S)
                 return answer
-            patience_s = min(2 * patience_s, 2.0)
+            wait_s = min(2 * wait_s, 2.0)
 
     def transaction(self, first: Referenced) -> Transaction | None:
-        """The transaction that matches the receipt ``first``; None if no validator has sent it."""
+        """Returns the transaction of the receipt ``first``; None if no validator has sent it."""
         sent = filter(None, map(decode, self._operations.values()))
-        return next((it for it in sent if references.content_of(it) == first.content), None)
+        return next((tx for tx in sent if references.content_of(tx) == first.content), None)
 
     def payment(self, answer: Answer) -> PaymentState | None:
-        """The state of the queued payment in ``answer``; None unless enough validators agree."""
+        """Returns the state of the queued payment in ``answer``, if enough validators agree."""
         needed = self._driver.role.spec.clients.replies_needed(self._driver.gate.committee)
-        signers = (id_ for id_, own in self._answers.items() if answer in own.values())
+        signers = (id_ for id_, given in self._answers.items() if answer in given.values())
         votes = Counter(filter(None, map(self._payments.get, signers)))
-        return next((it for it, count in votes.items() if count >= needed), None)
+        return next((state for state, count in votes.items() if count >= needed), None)
 
     def _ask(self, height: int | None) -> None:
         payload = MARK + encode(msgspec.structs.replace(self._question, height=height))
@@ -277,10 +293,13 @@ class Inquiry:
             self._driver.endpoint.send(validator, KIND, payload)
 
     def _agreed(self, lowest: int) -> Answer | None:
+        """Returns the latest answer at or above ``lowest`` that enough validators gave, if any."""
         needed = self._driver.role.spec.clients.replies_needed(self._driver.gate.committee)
-        votes = Counter(it for answers in self._answers.values() for it in answers.values())
-        agreed = (it for it, count in votes.items() if count >= needed and it.height >= lowest)
-        return max(agreed, key=lambda it: it.height, default=None)
+        votes = Counter(answer for answers in self._answers.values() for answer in answers.values())
+        agreed = (
+            answer for answer, count in votes.items() if count >= needed and answer.height >= lowest
+        )
+        return max(agreed, key=lambda answer: answer.height, default=None)
 
 
 async def until(holds: Callable[[], object]) -> None:

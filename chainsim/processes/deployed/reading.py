@@ -1,8 +1,11 @@
-"""Queries a deployed network for balances, receipts and the steps that are due.
+"""Queries a deployed network for balances, receipts and due steps, for the commands and the API.
 
-A receipt can be asked for by a request's number instead of a reference, but a number is found only
-in recent blocks and in the party's folder. If validators don't answer, the result that the folder
-has stored is shown, with the reason in the field ``unanswered``.
+*Due steps* are the routine transactions, such as coupon payments, that should be sent by a date.
+A party's *folder* is its directory of keys and settings, which also records its own submissions.
+
+A receipt is looked up by its transaction's *reference* (idempotency key) or by its request number.
+A number is found only in recent blocks and in the folder. If validators don't answer, the result
+that the folder has stored is shown, with the reason in the field ``unanswered``.
 """
 
 from __future__ import annotations
@@ -46,7 +49,7 @@ class Balance(msgspec.Struct, GivesHints, frozen=True, omit_defaults=True):
         """The minor units of ``asset`` that are neither reserved nor frozen."""
         if self.assets and asset not in self.assets:
             raise ValueError(f'unknown asset "{asset}"{did_you_mean(asset, self.assets)}')
-        return sum(it.free for it in self.holdings if it.asset == asset)
+        return sum(holding.free for holding in self.holdings if holding.asset == asset)
 
 
 class Lookup(msgspec.Struct, GivesHints, frozen=True):
@@ -77,7 +80,7 @@ async def balance(client: OperatorClient, account: str, timeout_us: int) -> Bala
     answer = await _ask(client, "balance", account, timeout_us)
     genesis = folder.spec.genesis
     with suppress(VerbError):  # The party has no usual account, or two have this name.
-        # Only now is it certain that no later account has the party's id.
+        # No account has this name, so it may be a party's id: try that party's usual cash account.
         if answer.holdings is None and Names(genesis).id_of(account) in genesis.roles:
             account = Names(genesis).balance_account(account, genesis.currency, 0)
             answer = await _ask(client, "balance", account, timeout_us)
@@ -106,38 +109,42 @@ async def receipt(
     try:
         answer = await _ask(client, "receipt", subject, timeout_us)
         if isinstance(key, int) and answer.receipt and answer.receipt.number != key:
-            # The number is also a reference. Releases up to 0.12.0 know only the first question.
+            # The digits matched a reference, so ask for the number alone. That is the second
+            # choice, because releases up to 0.12.0 don't understand it.
             answer = await _ask(client, "receipt", only_as_number(key), timeout_us)
     except TimeoutError as error:
-        if intent is None or not (own := client.result_of(intent)).code:
+        if intent is None or not (stored := client.result_of(intent)).code:
             raise
-        return Lookup(intents.acknowledged(client.chain), own, str(error), found_by=found_by)
-    own, first = client.result_of(intent) if intent else Result(), answer.receipt
+        return Lookup(intents.acknowledged(client.chain), stored, str(error), found_by=found_by)
+    stored, first = client.result_of(intent) if intent else Result(), answer.receipt
+    # ``content``, the transaction's digest, is empty if validators found the receipt by number.
     if first is None or not (first.content or may_be_number):
         # Validators forget receipts that have no reference.
-        if not own.code:
+        if not stored.code:
             return Lookup(answer.height, None)
-        return Lookup(answer.height, own, found_by=found_by)
-    found = named(result_from(first), client.transaction_of(first))
+        return Lookup(answer.height, stored, found_by=found_by)
+    result = named(result_from(first), client.transaction_of(first))
     sent = decode(intent.operation) if intent else None
     if sent and first.content in (b"", references.content_of(sent)):
-        found.type, found.body = own.type, own.body
-    found.reference = str(key) if first.content else own.reference
+        result.type, result.body = stored.type, stored.body
+    result.reference = str(key) if first.content else stored.reference
     if first.content and isinstance(key, str):
         found_by = "reference"
-    return Lookup(answer.height, found, payment=client.payments[first.number], found_by=found_by)
+    return Lookup(answer.height, result, payment=client.payments[first.number], found_by=found_by)
 
 
 def due(
     folder: Folder, until: datetime.date | None, timeout_us: int, *, settles: bool = False
 ) -> tuple[int, routine.Due]:
-    """Reads (height, steps due by ``until``), by default by ``routine.calendar_date``. ``settles``
-    first waits for the party's pending requests. Raises ``TimeoutError``."""
+    """Returns (the block height, the steps that are due by ``until``). The default date is
+    ``routine.calendar_date``. With ``settles``, it first waits for the party's pending requests.
+    Raises ``TimeoutError``."""
     asked = until or routine.calendar_date(folder, None)
     answer = once(folder, lambda client: _ask(client, "due", str(asked), timeout_us, settles))
-    assert answer.due, "an honest validator has agreed"
+    assert answer.due, "f+1 validators agreed, and an honest one always lists the steps"
     today = until or routine.calendar_date(folder, answer.due.business_day)
-    if today > max(asked, answer.due.until):  # it began with historical dates, and has caught up
+    # A ledger that began with dates in the past may have caught up with the calendar: ask again.
+    if today > max(asked, answer.due.until):
         return due(folder, today, timeout_us)
     return answer.height, answer.due
 
@@ -156,6 +163,7 @@ async def _ask(
 
 
 def _too_few(client: OperatorClient, kind: Kind) -> str:
+    """Explains why too few validators agreed on an answer."""
     spec = client.folder.spec
     reached = sorted(id_ for id_, error in client.endpoint.admissions.items() if error is None)
     needed = spec.clients.replies_needed(client.gate.committee)

@@ -1,7 +1,8 @@
-"""Keeps a network whose nodes run different releases from splitting at an upgrade of the rules.
+"""Keeps a network whose nodes run different releases of chainsim from splitting.
 
-Each node states its release in the handshake (``gate``), so asking it needs no message that an
-earlier release would refuse.
+The ledger's rules have a version, which a RULES_UPGRADE transaction raises. A node whose release
+lacks that version can't follow, so the client first checks the release that each node states in its
+handshake. This module also helps a validator that missed an upgrade to repair its blocks at boot.
 """
 
 from __future__ import annotations
@@ -36,42 +37,44 @@ async def upgrade_obstacles(
     without: Collection[NodeId],
     timeout_us: int,
 ) -> list[str]:
-    """The reasons not to send the upgrades among ``operations``; empty if they are safe.
+    """Lists the reasons not to send the upgrades among ``operations``; empty if they are safe.
 
-    ``notes`` are the nodes' handshake notes. ``without`` names the validators that may be down, and
-    the observers that may lack the rules.
+    ``notes`` is the extra data in each node's handshake. ``without`` names the validators that may
+    be down, and the observers that may lack the rules.
     """
-    bodies = (it.body for it in map(decode, operations) if it is not None)
-    version = max((it.version for it in bodies if isinstance(it, RulesUpgrade)), default=0)
+    bodies = (tx.body for tx in map(decode, operations) if tx is not None)
+    version = max((body.version for body in bodies if isinstance(body, RulesUpgrade)), default=0)
     if not version:
         return []
     gate, connected = client.gate, client.endpoint.connected
-    with trio.move_on_after(min(ASK_S, timeout_us / 2e6)):
+    with trio.move_on_after(min(ASK_S, timeout_us / 2e6)):  # at most half of the time-out
         await until(lambda: {*gate.committee.ids, *client.folder.observers} <= {*connected})
-    committee, found = gate.committee, []
+    committee, obstacles = gate.committee, []
     observers = (id_ for id_ in client.folder.observers if id_ in connected and id_ not in without)
     for id_ in dict.fromkeys((*committee.ids, *observers)):
         if id_ in connected:
-            release = gate.releases.get(id_) or _unstated(notes.get(id_, b""))
+            release = gate.releases.get(id_) or _infer_release(notes.get(id_, b""))
             if release.rules < version:
-                found.append(
+                obstacles.append(
                     f"{id_} runs release {release.name}, and doesn't report version {version} of "
                     f"the rules. Restart its node with a release that supports version {version}"
                     + ("" if id_ in committee else f", or leave it behind with --without {id_}")
                 )
         elif id_ not in without:
-            found.append(
+            obstacles.append(
                 f"{id_} can't be asked which rules it supports. If its node is down, and will be "
                 f"started only with a release that supports version {version}, add --without {id_}"
             )
     reached = sum(id_ in connected for id_ in committee.ids)
     if reached < committee.quorum:
-        found.append(f"A quorum of {committee.quorum} validators must answer, but {reached} did")
-    return found
+        obstacles.append(
+            f"A quorum of {committee.quorum} validators must answer, but {reached} did"
+        )
+    return obstacles
 
 
-def _unstated(notes: bytes) -> Release:
-    """The release of a node that states none. Only 0.4.0 sends notes to a party."""
+def _infer_release(notes: bytes) -> Release:
+    """Infers the release of a node too old to state it. Of those, only 0.4.0 sends ``notes``."""
     return Release("0.4.0", RULES_V3) if notes else Release("0.3.0 or earlier", RULES_V1)
 
 
@@ -84,12 +87,12 @@ def is_muted_by_earlier_release(folder: Folder) -> bool:
                 if isinstance(entry, Access):
                     release = entry.release
                 elif isinstance(entry, Reached) and entry.event == "halted":
-                    return not release
+                    return not release  # those releases didn't write their name into the trace
     return False
 
 
 def log_repair(repair: Repair) -> None:
-    """Tells the operator what the boot has corrected."""
+    """Logs the blocks and results that the validator corrected at boot after a missed upgrade."""
     reason = "an earlier release executed blocks without an upgrade of the rules"
     if repair.heights:
         log.warning(

@@ -1,8 +1,12 @@
-"""The daily routine of a deployed network: the steps that are due, and a file that sends them.
+"""Lists the routine transactions that are due on a deployed ledger, and writes a file to send them.
 
-The ledger keeps the result of a reference for good, also a refusal. So a step's reference includes
-the height at which it was listed: the same file never sends a step twice, and the next listing
-retries a refused one. The ledger itself refuses any step that is already done.
+A *step* is one such transaction, such as opening a business day or paying a coupon. The ledger
+doesn't take these steps by itself, so a party has to submit them.
+
+Each step gets a *reference* (idempotency key), whose result the ledger keeps for good, even a
+refusal. So the reference includes the height at which the step was listed: the same file never
+sends a step twice, and the next listing retries a refused one. The ledger itself refuses any step
+that is already done.
 """
 
 from __future__ import annotations
@@ -23,7 +27,8 @@ from nodes.ledger.store import kinds
 MAX_AHEAD: Final = datetime.timedelta(days=366)
 """A listing ends at most this long after the business day."""
 HISTORICAL: Final = datetime.timedelta(days=31)
-"""A ledger whose business day is further before its deployment doesn't follow the calendar."""
+"""If the business day is more than this before the deployment, the ledger's dates are *historical*:
+they aren't expected to follow the real calendar."""
 
 
 class Due(msgspec.Struct, frozen=True):
@@ -40,7 +45,7 @@ class Due(msgspec.Struct, frozen=True):
         return step.due < min(self.until, today)
 
     def ready_for(self, party: str) -> list[DueStep]:
-        """The steps that ``party`` can send now, up to the first day that it can't open."""
+        """Returns the steps that ``party`` can send now, up to the first DAY_OPEN that it can't."""
         ready = []
         for step in self.steps:
             if party in step.senders and not step.needs:
@@ -57,12 +62,12 @@ def local_date() -> datetime.date:
 
 
 def first_real_day(folder: Folder) -> datetime.date:
-    """The earliest business day on which a ledger counts as following the real calendar."""
+    """Returns the earliest business day on which a ledger counts as following the calendar."""
     return folder.settings.began.date() - HISTORICAL
 
 
 def calendar_date(folder: Folder, business_day: datetime.date | None) -> datetime.date:
-    """The date that the ledger should have reached: today, unless its dates are historical."""
+    """Returns the date that the ledger should have reached: today, or its own historical date."""
     day = business_day or folder.spec.genesis.first_business_day
     return day if day < first_real_day(folder) else local_date()
 
@@ -74,13 +79,15 @@ def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Du
     until = min(max(until, day or until), start + MAX_AHEAD)
     steps = steps_due(ledger, until)
     if party is not None:
-        steps = [it for it in steps if it.type != "DVP_SETTLE" or party in it.senders]
+        steps = [step for step in steps if step.type != "DVP_SETTLE" or party in step.senders]
     queue = ledger.get(kinds.QUEUE, party) if party else ledger.get(kinds.QUEUE)
     return Due(day, until, tuple(steps), queue.waiting if queue else 0)
 
 
 def with_costs(ledger: Ledger, due: Due, party: str | None = None) -> Due:
-    """Adds the cost of each coupon and redemption; with ``party``, only if it sends or owes it."""
+    """Adds to each coupon and redemption the amount owed and the issuer's shortfall of cash. With
+    ``party``, only the steps that it sends or owes get them."""
+    # ``left`` is the cash of each (account, currency) that remains after the earlier steps.
     steps, left = list(due.steps), dict[tuple[str, str], int]()
     ctx = ledger.reader()
     for place, step in enumerate(steps):
@@ -90,10 +97,8 @@ def with_costs(ledger: Ledger, due: Due, party: str | None = None) -> Due:
         series = ctx.existing((kinds.SERIES, fields["series"]))
         issuer = ctx.existing((kinds.ACCOUNT, series.issuer_account))
         if party in (None, issuer.owner, *step.senders):
-            cash, owed = (
-                (issuer.id, series.currency),
-                amount_owed(ledger, series, fields.get("number")),
-            )
+            cash = issuer.id, series.currency
+            owed = amount_owed(ledger, series, fields.get("number"))
             free = left.get(cash, ledger.balance(*cash))
             left[cash] = max(0, free - owed)
             steps[place] = replace(step, cost=Cost(*cash, owed, max(0, owed - free)))
@@ -109,11 +114,11 @@ def business_day(ledger: Ledger) -> datetime.date | None:
 def count_overdue(folder: Folder, ledger: Ledger) -> int:
     """The number of steps that were due before today."""
     due = due_on(ledger, today := calendar_date(folder, business_day(ledger)))
-    return sum(due.is_overdue(it, today) for it in due.steps)
+    return sum(due.is_overdue(step, today) for step in due.steps)
 
 
 def file_text(steps: list[DueStep], height: int) -> str:
-    """A file for ``submit --file`` with the ``steps`` listed at ``height``; ``[]`` if none."""
+    """Returns the text for ``submit --file`` of the steps listed at ``height``; ``[]`` if none."""
     lines = []
     for step in steps:
         reference = "/".join(map(str, ("due", height, step.type, *dict(step.fields).values())))

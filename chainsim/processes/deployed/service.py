@@ -1,4 +1,10 @@
-"""``chainsim node``: runs one validator until SIGTERM or SIGINT."""
+"""``chainsim node``: runs one deployed validator until SIGTERM or SIGINT.
+
+The base classes (the *driver*) connect the consensus code to sockets, files and the clock. Their
+*gate* decides which peers may connect. ``Service`` adds what a long-running process needs: a log,
+metrics, answers to queries and retries on a full disk. It also stops for good if its *vote log*,
+the record of what it has signed, proves to be outdated, as after restoring a backup.
+"""
 
 from __future__ import annotations
 
@@ -50,11 +56,12 @@ _LEVELS: Final = {
     "state-piece-refused": logging.WARNING,
     "halted": logging.ERROR,
 }
-"""Log level by milestone; all others are logged at ``debug``."""
+"""The log level of each protocol event that matters to operators; the others get ``debug``."""
 
 
 def role_of(folder: Folder) -> Role:
     """Builds the validator of a deployment folder, with its keys. Raises ``Unusable``."""
+    # A muted validator has stopped voting. If an old release was the cause, the boot may undo that.
     is_muted = any(isinstance(record, MutedRecord) for record in checked_records(folder)[0])
     repair = Repair(
         is_muted_by_earlier_release=is_muted and releases.is_muted_by_earlier_release(folder)
@@ -66,9 +73,10 @@ def role_of(folder: Folder) -> Role:
 
 
 class _Notes(msgspec.Struct):
-    """Extra handshake data between validators; sending it shows that one has a block archive."""
+    """Extra handshake data between validators. A peer that sends it also has a block archive."""
 
     settings: dict[str, str]
+    """The sender's settings that should be the same on all validators, by name."""
     vote: bytes
     """The receiver's latest vote that the sender holds, encoded; empty if there is none."""
 
@@ -87,10 +95,12 @@ class Service(monitoring.Monitored):
         self.outdated = ""
         """The evidence that the vote log is outdated. With it, the validator does nothing more."""
         self._ends: Final = trio.CancelScope()
+        """Cancelled to stop the validator without a signal."""
         self.gate.notes_for, self.gate.on_notes = self._notes_for, self._on_notes
         self.counts = Counter()
         self.blocked = 0
         self._followers: Final = Followers(self, self.validator)
+        """Tracks how far the observers, which get blocks but don't vote, have followed."""
         self.gate.own_followers = self._followers.report
 
     def start(self, nursery: trio.Nursery) -> None:
@@ -99,7 +109,8 @@ class Service(monitoring.Monitored):
         nursery.start_soon(self._reread_observers)
 
     async def _reread_observers(self) -> None:
-        """Applies edits of the observers. A restart would pause a network that lacks a member."""
+        """Applies edits of the observers in ``peers.toml`` without a restart, which would pause a
+        network that has no validator to spare."""
         observers, logged = self.folder.observers, ""
         while True:
             await trio.sleep(REREAD_S)
@@ -137,12 +148,12 @@ class Service(monitoring.Monitored):
                     release=RELEASE.name,
                 )
                 with self._ends:
-                    number = await anext(signals)
+                    signum = await anext(signals)
                 nursery.cancel_scope.cancel()
             self.stop()
             if self.outdated:
                 raise amnesia(self.folder, self.id, self.outdated)
-            log.info("stopped", signal=signal.Signals(number).name, height=node.ledger.height)
+            log.info("stopped", signal=signal.Signals(signum).name, height=node.ledger.height)
 
     def boot(self, at_us: int) -> None:
         super().boot(at_us)
@@ -150,8 +161,8 @@ class Service(monitoring.Monitored):
             releases.log_repair(self.validator.repair)
 
     def _handle(self, event: Event) -> list[Effect]:
-        """Raises ``Unusable`` if the validator can't go on. The event then has no effect, so the
-        files are as after a kill."""
+        """Passes an event to the validator. Raises ``Unusable`` if it can't go on; the event then
+        has no effect, so the files are as after a kill."""
         try:
             return super()._handle(event)
         except UnknownRules as error:
@@ -191,24 +202,27 @@ class Service(monitoring.Monitored):
             raise Unusable(f"{where}: can't use {place} ({error.strerror}); {remedy}") from None
 
     def _notes_for(self, peer: NodeId) -> bytes:
-        """A peer's handshake data: ``_Notes`` for a validator, the rules version for a party."""
+        """Returns the handshake data for a peer: ``_Notes`` for a node, and the version of the
+        ledger's rules for a client."""
         if not self.gate.has_right(peer):
             return bytes([self.validator.ledger.rules_version])
         vote = self._votes.latest_of(peer, self.validator.chain.last(BLOCKS_KEPT))
         return encode(_Notes(self._settings, b"" if vote is None else encode(vote)))
 
     def _on_notes(self, peer: NodeId, data: bytes) -> None:
+        """Logs the settings in which a peer differs, and checks the vote that it shows."""
         notes = decoded(data, _NOTES) if self.gate.has_right(peer) else None
         if notes is None:
             self.archivists.discard(peer)
             self.differing.pop(peer, None)
             return
         self.archivists.add(peer)
-        own, other = self._settings, notes.settings
-        names = sorted(name for name in own | other if own.get(name) != other.get(name))
-        for name in names if names != self.differing.get(peer) else ():
-            here, there = own.get(name, "default"), other.get(name, "default")
-            log.warning("settings-differ", peer=peer, setting=name, here=here, there=there)
+        ours, theirs = self._settings, notes.settings
+        names = sorted(name for name in ours | theirs if ours.get(name) != theirs.get(name))
+        if names != self.differing.get(peer):  # don't repeat the warnings at each reconnection
+            for name in names:
+                here, there = ours.get(name, "default"), theirs.get(name, "default")
+                log.warning("settings-differ", peer=peer, setting=name, here=here, there=there)
         self.differing[peer] = names
         if isinstance(vote := decoded(notes.vote, self._protocol.decoder), Signed):
             self._on_evidence(self._votes.evidence(peer, [vote]))
@@ -243,7 +257,7 @@ class Service(monitoring.Monitored):
     async def _store(self, work: Callable[[], None], *, slow: bool = True) -> None:
         """Retries a write while the disk is full. Meanwhile the validator is silent, because
         messages wait for the writes that they depend on, and its trace shows it as paused."""
-        waits = False
+        is_blocked = False  # whether this write is counted in ``self.blocked``
         while True:
             try:
                 await super()._store(work, slow=slow)
@@ -254,15 +268,18 @@ class Service(monitoring.Monitored):
                 if not self.blocked:
                     log.error("disk-full", folder=str(self.folder.path), reason=error.strerror)
                     self._record(NodeChanged(self.now_us(), self.id, "paused"))
-            self.blocked += not waits
-            waits = True
+            if not is_blocked:
+                self.blocked += 1
+                is_blocked = True
             await trio.sleep(RETRY_S)
-        self.blocked -= waits
-        if waits and not self.blocked:
+        if is_blocked:
+            self.blocked -= 1
+        if is_blocked and not self.blocked:
             log.info("disk-writable")
             self._record(NodeChanged(self.now_us(), self.id, "resumed"))
 
     def _record(self, record: Record) -> None:
+        """Writes a trace record, and derives the operator's log and the counters from it."""
         super()._record(record)
         match record:
             case Executed(replayed=False):

@@ -1,8 +1,11 @@
-"""A party's client that stays connected, and serves the calls of several trio tasks.
+"""The client behind ``chainsim.AsyncParty``: it stays connected, and serves several trio tasks.
+
+A *call* is one task's submission of transactions. Each transaction is recorded in the party's
+folder as an *intent*, under a *ticket* number, and may have a *reference* (an idempotency key).
 
 Calls take turns to record and queue their transactions, and then wait side by side. A cancelled
 call leaves each transaction in one of two states. If it was not queued, it is never sent, and a
-retry sends it. If it was queued, it holds its reference, and a retry waits for the same result.
+retry sends it. If it was queued, its reference is taken, and a retry waits for the same result.
 """
 
 from __future__ import annotations
@@ -26,7 +29,7 @@ from nodes.client import Client
 from nodes.ledger.transactions import type_of
 
 WATCH_S: Final = 0.1
-"""Interval at which the calls' time limits are renewed."""
+"""Interval at which the calls' time limits are renewed, if any new result has arrived."""
 ROTATION: Final = (
     "an AsyncParty can't change its key while it is connected: send KEY_ROTATE, and wait for its "
     "result, with chainsim.Party or chainsim submit"
@@ -102,16 +105,16 @@ class SharedClient(OperatorClient):
         call: list[Intent] = []
         with self._time_limit(timeout_us):
             async with self._queueing:
-                first, pending = self._next_intent(), self.user.signed_us
-                fresh, known = self.intents.plan(orders, first, pending, concurrent=True)
+                template, pending = self._next_intent(), self.user.signed_us
+                to_send, sent_before = self.intents.plan(orders, template, pending, concurrent=True)
                 call = self.intents.last_call
-                await self._queue(call, fresh, tuple(signers), timeout_us)
+                await self._queue(call, to_send, tuple(signers), timeout_us)
             await self._await_results(call)
-        if not call:  # the time was up before its turn
+        if not call:  # it timed out while it waited behind other calls
             return [outcomes.unsent(order) for order in orders]
         results = [self.result_of(intent) for intent in call]
         for intent, result in zip(call, results, strict=True):
-            result.repeated |= intent.ticket in known
+            result.repeated |= intent.ticket in sent_before
         return results
 
     async def wait(self, timeout_us: int) -> list[Result]:
@@ -125,7 +128,7 @@ class SharedClient(OperatorClient):
 
     async def _await_results(self, call: list[Intent]) -> None:
         for intent in call:
-            # A conflict reports the result of the transaction that holds the reference.
+            # If an earlier transaction has used the reference, its result is the one to wait for.
             sent = self.intents.holder(intent.reference) or intent
             result = self.intents.result(sent)
             is_pending = result.is_open and result.number in self.user.signed_us
@@ -146,19 +149,21 @@ class SharedClient(OperatorClient):
     def _next_intent(self) -> Intent:
         intent = super()._next_intent()
         if self._after_transfer and (self.intents.unsigned or self.user.signed_us):
-            # A number from the clock would lie outside the window of the pending requests.
+            # A consecutive ticket gets the next request number. One from the clock would be too far
+            # ahead of the pending requests: validators accept only a window of numbers.
             return replace(intent, ticket=max(self.intents.by_ticket) + 1)
         return intent
 
     async def _run(self, work: Callable[[], Awaitable[None]], timeout_us: int) -> None:
-        """Runs a query over the open connections. Results of payments give it no more time."""
+        """Runs a query over the open connections. Its time-out is never renewed."""
         with trio.move_on_after(timeout_us / 1e6), self._time_limit(timeout_us):
             async with self._asking:
                 await work()
 
     @contextmanager
     def _time_limit(self, timeout_us: int) -> Iterator[None]:
-        """Ends a call if the party gets no result in time, its chain is retired, or it stops."""
+        """Cancels the block if the party gets no result for ``timeout_us``, if a recovery has
+        replaced (*retired*) the chain, or if the client stops."""
         with trio.move_on_after(timeout_us / 1e6) as scope:
             self._timeouts_s[scope] = timeout_us / 1e6
             try:

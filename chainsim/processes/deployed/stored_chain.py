@@ -1,5 +1,9 @@
-"""The chain in one validator's folder, as a source for verification. No key is needed, and nothing
-is written."""
+"""Reads the chain from one deployed validator's files, so that it can be verified or exported.
+
+Blocks can be in three places. The *archive* should have every block. The *block store* has the
+latest snapshot and the recent blocks, from which the validator boots. The *trace files*, or
+journals, have spare copies. No key is needed, and nothing is written.
+"""
 
 from __future__ import annotations
 
@@ -45,11 +49,13 @@ class StoredChain:
         )
         if self.origin.vote_type is None:  # these votes are decoded by the protocol's own class
             self.origin = replace(self.origin, vote_type=spec.declared.votes[-1].TYPE)
-        # The store comes first: whatever it has pruned by then is in the archive.
+        # A running validator may prune the store. Reading it first ensures that pruned blocks are
+        # in the archive.
         self._log, self._records = checked_records(folder)
         self._archive: Final = Archive(folder.path, spec.declared)
         check_archive(folder, self._archive)
         self._others: Final = {r.header.height: r for r in self._records if isinstance(r, Block)}
+        """The blocks from the block store or the trace files, by height."""
         self.height: int = max(
             [0, *self._archive.heights, *(record.header.height for record in self._records)]
         )
@@ -70,11 +76,12 @@ class StoredChain:
             raise Unusable(f"{path} has neither data/ nor archive/: use another validator's folder")
 
     def slots(self) -> Iterator[Slot]:
+        """Yields the block, checkpoint and snapshot stored for each height. Raises ``Damage``."""
         file = StoreFile(self.folder.id, Ledger(self.origin.genesis).trees, REWRITE_AFTER, None)
         start = file.read(self._records, self._log)
         # A boot ignores the store's other blocks, which may be from before a repaired divergence.
         in_use = {block.header.height: block for block in (*start.kept, *start.blocks)}
-        checkpoints = {each.sequence: each for each in self._checkpoints()}
+        checkpoints = {state.sequence: state for state in self._checkpoints()}
         snapshots = {}
         if start.certified is not None:
             checkpoints[start.certified.sequence] = start.certified
@@ -101,13 +108,13 @@ class StoredChain:
     def compare_balances(
         self, opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]
     ) -> None:
-        """A validator stores balances only in its snapshot, which ``slots`` binds to a block."""
+        """Does nothing: balances are stored only in the snapshot, which ``slots`` yields."""
 
     def compare_state(self, root: Digest | None) -> None:
-        """A validator's only stored state is that snapshot."""
+        """Does nothing: the state is stored only in the snapshot, which ``slots`` yields."""
 
     def damaged_files(self) -> Iterator[Problem]:
-        """Yields the damage to files, which ``slots`` bridges if another file has the blocks."""
+        """Yields the damage to files, even if ``slots`` finds the same blocks in another file."""
         for expected, height in enumerate(self._archive.heights, start=1):
             if height != expected:
                 yield Problem(expected, f"block {expected:,} is damaged or missing in {ARCHIVE}")
@@ -121,11 +128,11 @@ class StoredChain:
                 yield Problem(None, damage)
 
     def unarchived(self) -> int:
-        """The number of blocks that are only in the block store or in the trace files."""
+        """Counts the blocks that are only in the block store or in the trace files."""
         return sum(height not in self._archive for height in self._others)
 
     def doubtful_end(self) -> str:
-        """A warning if the block store, which has the newest blocks, is damaged; else empty."""
+        """Returns a warning if the block store, with the newest blocks, is damaged; else empty."""
         if not (self.folder.path / DATA).exists():  # a copy of the archive alone can be exported
             return ""
         damage = disk_damage(self.folder, "blocks", may_run=True)
@@ -133,7 +140,7 @@ class StoredChain:
 
 
 class _Copies:
-    """A ``StoredBlock``, and the copy of it from which the validator would boot."""
+    """Implements ``StoredBlock`` for a block, and for any second copy in the block store."""
 
     def __init__(self, block: Block, in_store: Block | None) -> None:
         self._block: Final = block
@@ -155,13 +162,14 @@ class _Copies:
         return self._block
 
     def compare(self, block: Block) -> None:
+        """Raises ``Damage`` if a stored copy differs from the verifier's ``block``."""
         for copy, place in ((self._block, ""), (self._in_store, f"in {DATA}/, ")):
             if copy is None:
                 continue
-            # A fetched copy may have the votes of another quorum.
-            own = replace(copy, certificate=block.certificate)
-            if own != block:
-                difference = block_difference(block_rows(own), block_rows(block))
+            # Certificates aren't compared: a copy from a peer may have the votes of another quorum.
+            stored = replace(copy, certificate=block.certificate)
+            if stored != block:
+                difference = block_difference(block_rows(stored), block_rows(block))
                 raise Damage(self.header.height, place + (difference or "its content was changed"))
 
 
@@ -173,7 +181,7 @@ def journal_blocks(folder: Folder) -> Iterator[Block]:
 
 
 def journal_checkpoints(folder: Folder) -> dict[Digest, CertifiedState]:
-    """The unverified stable checkpoints in a validator's trace files, by their block's hash."""
+    """Returns the stable checkpoints in a validator's trace files, unverified, by block hash."""
     return {
         entry.checkpoint.state.header_hash: entry.checkpoint
         for entry in _journal_entries(folder)

@@ -1,4 +1,12 @@
-"""``chainsim submit``: runs a party's client to send transactions or to make one query."""
+"""``chainsim submit``: runs a party's client to send transactions or to make one query.
+
+A *call* is one submission of one or more transactions (*orders*). Before anything is sent, each is
+recorded in the party's folder as an *intent*, under a *ticket* number, so that a later call can
+resume after a crash. Once signed, it is a *request* with a request number. A transaction may have a
+*reference*: an idempotency key that makes it safe to repeat the call.
+
+A chain is *retired* if it lost its quorum, and a recovery has replaced it with a successor.
+"""
 
 from __future__ import annotations
 
@@ -44,12 +52,13 @@ ABANDONED: Final = "abandoned"
 RETIRED: Final = "validators say that its chain was retired"
 UNEXPLAINED: Final = "an earlier call has used its reference"
 CONTACT_S: Final = 1.0
-"""Time to wait for validators before a recorded result is repeated; a recovery may have lost it."""
+"""Time to wait for validators before going on without their answer, as when a stored result is
+reported again. They might reveal that a recovery has lost that result."""
 WARNING_S: Final = 5.0
-"""Time in which the operator can interrupt a call that was warned of."""
+"""The pause after a warning, in which the operator can interrupt before anything is sent."""
 
 Orders = bytes | Sequence[Order] | None
-"""One operation, several orders, or None for those of the folder's last call."""
+"""One encoded transaction, several orders, or None for those of the folder's last call."""
 CallChooser = Callable[[list[Intent], bool], list[Intent]]
 """Picks the call to await, given the folder's last call and whether this client has made it."""
 
@@ -83,7 +92,7 @@ def submit(
 
 
 def cosigning_keys(folder: Folder, cosigners: Sequence[Folder]) -> dict[str, Signer]:
-    """The current key of each co-signing party. Raises ``Unusable``."""
+    """Returns the current key of each co-signing party, by its id. Raises ``Unusable``."""
     for other in cosigners:
         if other.spec.genesis.hash != folder.spec.genesis.hash:
             hint = later_release_of(folder, other)
@@ -93,7 +102,7 @@ def cosigning_keys(folder: Folder, cosigners: Sequence[Folder]) -> dict[str, Sig
 
 def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
     """Builds a client with the keys in ``folder`` and ``cosigners``. Raises ``Unusable``."""
-    further = cosigning_keys(folder, cosigners)
+    cosigner_keys = cosigning_keys(folder, cosigners)
     if wall_clock.calendar_us() <= folder.began_us:
         raise Unusable(
             f"this machine's clock is earlier than the deployment ({folder.settings.began}): "
@@ -102,13 +111,13 @@ def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
     signers = folder.signers(PARTY_KEY)
     signer = signers[-1]
     if next_signer := folder.next_signer():
-        further.setdefault(folder.id, next_signer)
-    if folder.id in further:  # KEY_ROTATE is cosigned with the new key
-        if further[folder.id].public_key == signer.public_key:
+        cosigner_keys.setdefault(folder.id, next_signer)
+    if folder.id in cosigner_keys:  # KEY_ROTATE is cosigned with the new key
+        if cosigner_keys[folder.id].public_key == signer.public_key:
             raise Unusable(f"--cosigner: {folder.id} signs as the sender; leave it out")
-        signers = (*signers, further[folder.id])
+        signers = (*signers, cosigner_keys[folder.id])
     id_ = client_id(folder.id, folder.spec.directory)
-    client = Client(id_, folder.id, folder.spec, signer, further)
+    client = Client(id_, folder.id, folder.spec, signer, cosigner_keys)
     return Role(client, signers, folder.spec, folder.observers)
 
 
@@ -140,14 +149,15 @@ class OperatorClient(DeployedDriver):
         """The ledger rules version that each validator announced in its handshake."""
         self.gate.on_notes = self._rules.__setitem__
         self._extend_time: Callable[[], None] = lambda: None
+        """Restarts the running call's time-out."""
         self.failure: OSError | None = None
         self.reached: list[str] = []
         """The validators that were connected when the client stopped."""
         self.on_result: Callable[[OperatorClient, Intent], None] | None = None
         """Called as soon as a transaction of this call is final and recorded."""
         self.on_warning: Callable[[str], None] | None = None
-        """Called before a seat is requested for a node that is not known to be current."""
-        self._unreported: set[int] = set()
+        """Called before adding a validator whose node is not known to have caught up."""
+        self._unreported: set[int] = set()  # the tickets for which ``on_result`` is still due
         self.without: Collection[NodeId] = ()
         """The nodes that an upgrade of the rules need not wait for."""
         self.choose_call: CallChooser | None = None
@@ -156,6 +166,7 @@ class OperatorClient(DeployedDriver):
 
     @staticmethod
     def _prepare(disk: Path, id_: NodeId) -> None:
+        """Creates empty data files for the client, if they are missing or unreadable."""
         files = Files(disk, id_, CLIENT_FORMATS)
         if files.open().forgotten:
             files.format()
@@ -176,17 +187,19 @@ class OperatorClient(DeployedDriver):
     def is_retired(self) -> bool:
         """Whether f+1 validators report that a successor network has replaced this chain."""
         errors = self.endpoint.admissions.values()
-        claims = sum(isinstance(it, OtherNetwork) and it.is_successor for it in errors)
-        return claims >= self.role.spec.clients.replies_needed(self.gate.committee)
+        reports = sum(isinstance(error, OtherNetwork) and error.is_successor for error in errors)
+        return reports >= self.role.spec.clients.replies_needed(self.gate.committee)
 
     @property
     def obstacle(self) -> str:
         """The reason why the client couldn't use the network; empty if a validator admitted it."""
-        answers = self.endpoint.admissions
+        answers = self.endpoint.admissions  # by validator: the handshake's error, or None
         if None in answers.values() and not self.is_retired:
             return ""
-        others = {id_: it for id_, it in sorted(answers.items()) if isinstance(it, OtherNetwork)}
-        if successors := [id_ for id_, it in others.items() if it.is_successor]:
+        others = {
+            id_: error for id_, error in sorted(answers.items()) if isinstance(error, OtherNetwork)
+        }
+        if successors := [id_ for id_, error in others.items() if error.is_successor]:
             return (
                 f"this folder's chain was retired, according to {', '.join(successors)}. "
                 f"Run: chainsim deploy --apply successor.json --out {self.folder.quoted}"
@@ -207,15 +220,16 @@ class OperatorClient(DeployedDriver):
         return [self.result_of(intent) for intent in self.call]
 
     def result_of(self, intent: Intent) -> Result:
-        """The current result of ``intent``, with the transaction's type and fields filled in."""
+        """Returns the current result of ``intent``, with the transaction's type and fields."""
         result = self.intents.result(intent)
         if result.chain == self.chain and self.is_retired:  # its block may be lost
             result = Result(number=result.number, detail=RETIRED)
         elif is_conflict(result) and result.number is None:
-            held = self.intents.holder(intent.reference)
-            result = replace(result, first=held and replace(self.result_of(held), repeated=True))
+            first = self.intents.holder(intent.reference)
+            result = replace(result, first=first and replace(self.result_of(first), repeated=True))
         elif intent.relative and result.code and outcomes.needs_lookup(intent, result):
-            result = Result(number=result.number, detail=UNEXPLAINED)  # perhaps for this very call
+            # Relative times differ in each call, so this conflict may be a mere repetition.
+            result = Result(number=result.number, detail=UNEXPLAINED)
         result = replace(result, reference=intent.reference)
         result.repeated |= intent.ticket in self._known
         return outcomes.named(result, decode(intent.operation))
@@ -228,7 +242,7 @@ class OperatorClient(DeployedDriver):
         refusals: list[Unusable] = []
 
         async def work() -> None:
-            fresh = self._plan(orders)  # synced before the first checkpoint, and so any connection
+            fresh = self._plan(orders)  # synced before the first await, so before any connection
             try:
                 await self._queue(self.call, fresh, cosigners, timeout_us)
             except Unusable as refusal:  # raised once the client has stopped cleanly
@@ -248,8 +262,9 @@ class OperatorClient(DeployedDriver):
     async def _queue(
         self, call: list[Intent], fresh: list[Intent], cosigners: tuple[str, ...], timeout_us: int
     ) -> None:
-        """Queues the ``fresh`` intents of a recorded call for signing. Raises ``Unusable``."""
-        if any(self.intents.result(it).chain == self.chain for it in call):
+        """Queues for signing the ``fresh`` intents: those of ``call`` that have to be sent. Raises
+        ``Unusable``."""
+        if any(self.intents.result(intent).chain == self.chain for intent in call):
             with trio.move_on_after(CONTACT_S):
                 await until(lambda: self.endpoint.connected)
         for intent in call:
@@ -257,7 +272,7 @@ class OperatorClient(DeployedDriver):
         if not fresh:
             return
         await until(lambda: self.endpoint.connected)
-        operations = (it.operation for it in fresh)
+        operations = (intent.operation for intent in fresh)
         if obstacles := await releases.upgrade_obstacles(
             self, operations, self._rules, self.without, timeout_us
         ):
@@ -272,17 +287,18 @@ class OperatorClient(DeployedDriver):
             if not (is_transfer and self._after_transfer):
                 await self._settle()
             await until(lambda: len(self.intents.unsigned) < queue_limit)
-            # A gap in the tickets makes the client take the number from its clock.
-            own = [self.folder.id] * keys.rotates_to_next(self.folder, intent.operation)
-            names = tuple(dict.fromkeys([*cosigners, *own]))
+            # A KEY_ROTATE is co-signed by the party itself, with its new key.
+            is_rotation = keys.rotates_to_next(self.folder, intent.operation)
+            names = tuple(dict.fromkeys([*cosigners, self.folder.id] if is_rotation else cosigners))
             await self.submit(outcomes.to_sign(intent), names, ticket=intent.ticket)
             self.intents.unsigned.add(intent.ticket)
             self._after_transfer = is_transfer
 
     async def _warn_of_seats(self, fresh: list[Intent], timeout_us: int) -> None:
+        """Warns and pauses if a transaction adds a validator that may not have caught up."""
         if self.on_warning is None:
             return
-        operations = (it.operation for it in fresh)
+        operations = (intent.operation for intent in fresh)
         if warnings := await candidates.seat_warnings(self, operations, timeout_us):
             for warning in warnings:
                 self.on_warning(warning)
@@ -305,21 +321,23 @@ class OperatorClient(DeployedDriver):
         A single validator's report of an upgrade may be false, but ignoring a true one could pay
         twice. So after any such report, this waits until f+1 confirm it or a quorum denies it.
         """
-        if all(it.on_ledger or not it.reference for it in fresh):
+        if all(intent.on_ledger or not intent.reference for intent in fresh):
             return fresh
         with trio.move_on_after(CONTACT_S):  # the first validator may lag behind the upgrade
             await until(lambda: len(self._rules) >= self.gate.committee.quorum)
         while True:
             committee = self.gate.committee
-            versions = [int.from_bytes(it) for id_, it in self._rules.items() if id_ in committee]
-            claims = sum(RuleSet(version).envelope_fields for version in versions)
-            if claims >= committee.weak_quorum:
+            versions = [
+                int.from_bytes(data) for id_, data in self._rules.items() if id_ in committee
+            ]
+            upgraded = sum(RuleSet(version).envelope_fields for version in versions)
+            if upgraded >= committee.weak_quorum:
                 break
-            if not claims or len(versions) - claims >= committee.quorum:
+            if not upgraded or len(versions) - upgraded >= committee.quorum:
                 return fresh
             await trio.sleep(queries.POLL_S)
-        changed = {it.ticket: replace(it, on_ledger=True) for it in fresh}
-        call[:] = [changed.get(it.ticket, it) for it in call]
+        changed = {intent.ticket: replace(intent, on_ledger=True) for intent in fresh}
+        call[:] = [changed.get(intent.ticket, intent) for intent in call]
         self.intents.begin(call)
         return list(changed.values())
 
@@ -327,10 +345,11 @@ class OperatorClient(DeployedDriver):
         """Looks up the intent's reference on the ledger, to complete the intent's result."""
         answer = await self._inquire("receipt", intent.reference)
         if (first := answer.receipt) is not None:
-            with trio.move_on_after(CONTACT_S):  # the first to agree may lack its block
+            # The validators that answered first may no longer have the transaction's block.
+            with trio.move_on_after(CONTACT_S):
                 await until(lambda: self.transaction_of(first))
-            own, paid = self.intents.result(intent), self.transaction_of(first)
-            self._update(intent.ticket, outcomes.looked_up(intent, own, first, paid))
+            result, original = self.intents.result(intent), self.transaction_of(first)
+            self._update(intent.ticket, outcomes.looked_up(intent, result, first, original))
 
     async def _inquire(self, kind: queries.Kind, subject: str) -> Answer:
         self._inquiry = Inquiry(self, kind, subject, self.intents.acknowledged(self.chain))
@@ -340,7 +359,7 @@ class OperatorClient(DeployedDriver):
         return answer
 
     def transaction_of(self, first: Referenced) -> Transaction | None:
-        """The transaction that matches the receipt ``first``; None if no validator has sent it."""
+        """Returns the transaction of the receipt ``first``; None if no validator has sent it."""
         return self._inquiry.transaction(first) if self._inquiry else None
 
     async def ask(
@@ -359,9 +378,10 @@ class OperatorClient(DeployedDriver):
         return answers[0] if answers else None
 
     def abandon(self) -> None:
-        """Stops resending the pending requests. They may still take effect, but only until a later
-        request does, whose number moves the request window past them (PBFT rule 30). A request with
-        an invalid signature stays pending until then, because validators don't answer it."""
+        """Stops resending the pending requests. They may still take effect until a later request
+        does, because validators accept only a window of recent request numbers (PBFT rule 30).
+
+        This is also the way out for a request with an invalid signature, which gets no answer."""
         self.boot(self.now_us())
         self._plan(None)
         for intent in self.intents.open(self.chain):
@@ -370,6 +390,7 @@ class OperatorClient(DeployedDriver):
         self.stop()
 
     async def _run(self, work: Callable[[], Awaitable[None]], timeout_us: int) -> None:
+        """Runs the client for ``work``. A time-out, a signal or a retired chain ends it early."""
         with ExitStack() as stack:
             async with trio.open_nursery() as nursery:
                 self.start(nursery)
@@ -428,6 +449,9 @@ class OperatorClient(DeployedDriver):
         return fresh
 
     def _next_intent(self) -> Intent:
+        """Returns an empty intent with the next call's first ticket, as a template."""
+        # Adding 2 leaves a gap in the tickets, so the client takes the request number from its
+        # clock.
         ticket = max(wall_clock.calendar_us(), max(self.intents.by_ticket, default=0) + 2)
         on_ledger = self.folder.spec.genesis.rules.envelope_fields
         return Intent(ticket, self.chain, b"", on_ledger=on_ledger)
@@ -462,7 +486,8 @@ class OperatorClient(DeployedDriver):
         self.intents.sync()
 
     def _emit(self, item: Effect | TimerKey) -> None:
-        """Writes a trace record; signed requests get ticket 0, as there is no workload here."""
+        """Records the number of each newly signed request, and writes the trace record. There, its
+        ticket is 0, because a ticket in a trace refers to a scenario's planned transaction."""
         if isinstance(item, RequestSigned):
             request, intents = item.request, self.intents
             if request.number not in intents.tickets:
@@ -478,6 +503,7 @@ class OperatorClient(DeployedDriver):
         self._follow(record)
 
     def _follow(self, record: records.Record) -> None:
+        """Stores the result of a request if ``record`` says that it is final or was given up."""
         if not isinstance(record, records.Refused | records.Final):
             return
         ticket = self.intents.tickets.get(record.number)

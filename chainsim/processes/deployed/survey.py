@@ -1,7 +1,11 @@
 """Checks that the traces of several machines are complete and consistent enough for the checks.
 
-An outdated copy of a trace, or a wrong clock, looks like a lost block or an invented request. It
-must never be reported as a violation.
+``chainsim collect`` does this before it looks for violations. An outdated copy of a trace, or a
+wrong clock, looks like a lost block or an invented request, and must never be reported as one.
+
+The method is to pair each *effect* (a request or vote appears in a block) with its *cause* (a node
+sent it). An effect without a cause shows a gap in a trace; one before its cause shows clock skew.
+Both have the key ``("sent", client, request number)`` or ``("voted", validator, height)``.
 """
 
 from __future__ import annotations
@@ -29,10 +33,10 @@ class Survey:
     """Finds gaps and clock skew in the nodes' traces. Raises ``Unusable`` for a damaged file."""
 
     def __init__(self, spec: ChainSpec, histories: Sequence[History], hint: str = "") -> None:
-        """``hint`` ends the error for a trace of another network."""
+        """Reads the traces. ``hint`` is appended to the error for a trace of another network."""
         self._spec: Final = spec
         self._hint: Final = hint
-        self._vote: Final = spec.declared.votes[-1].TYPE
+        self._vote: Final = spec.declared.votes[-1].TYPE  # the type of vote that certifies a block
         self._causes: Final[dict[tuple[object, ...], _Moment]] = {}
         """When each request and vote was first sent."""
         self._effects: Final[dict[tuple[object, ...], _Moment]] = {}
@@ -40,9 +44,11 @@ class Survey:
         self._executed: Final[defaultdict[int, dict[NodeId, int]]] = defaultdict(dict)
         """By height: when each validator executed it first."""
         self._installed: Final[dict[NodeId, list[tuple[int, int]]]] = defaultdict(list)
+        """By validator: the (height, time) of each state that it installed instead of executing."""
         self._final: Final[dict[int, _Moment]] = {}
         """By height: when a client first had a result from it."""
         self._changes: Final[dict[int, Block]] = {}
+        """By height: the blocks that may have changed the validator set."""
         self._skew = (0, "", "")
         """The largest proven clock skew: (microseconds, node ahead, node behind)."""
         self.requests: Final[defaultdict[NodeId, set[int]]] = defaultdict(set)
@@ -50,12 +56,13 @@ class Survey:
         self._headers: Final[dict[tuple[NodeId, int], bytes]] = {}
         self.replaced: Final[set[tuple[NodeId, int]]] = set()
         """Each (validator, height) whose block the validator has repaired."""
-        self.first_us: dict[NodeId, int] = {}
+        self.first_us: dict[NodeId, int] = {}  # the time of each node's first record
         for history in histories:
             for record in history.records():
                 self.first_us.setdefault(record.node, record.at_us)
                 self._take(record)
         for history in histories:
+            # These requests were first recorded after a trace file that was cut short.
             for number, start_us in history.after_break.items():
                 key = "sent", history.node, number
                 if key in self._effects and self._effects[key][0] < start_us:
@@ -75,7 +82,7 @@ class Survey:
         return {str(key[1]) for key in self._effects if key[0] == kind and key not in self._causes}
 
     def unrecorded_requests(self, client: NodeId) -> set[int]:
-        """The numbers of a client's requests in the chain whose submission is in no trace."""
+        """Returns the numbers of a client's requests that are in the chain but in no trace."""
         return {n for n in self.requests[client] if ("sent", client, n) not in self._causes}
 
     def check(self) -> None:
@@ -86,13 +93,13 @@ class Survey:
     def lost_votes(self, history: History) -> bool:
         """Whether a validator's trace lacks votes that it sent for blocks on its disk. A kill alone
         can't cause this, because each vote is traced before it is sent."""
-        keys = (("voted", history.node, h) for each in history.unrecorded.values() for h in each)
+        keys = (("voted", history.node, h) for span in history.unrecorded.values() for h in span)
         return any(key in self._effects and key not in self._causes for key in keys)
 
     def ends_early(self, stored: Mapping[NodeId, Sequence[Block]]) -> bool:
         """Whether a validator's trace is truncated: a block on its disk is in no trace, and its own
         trace lacks the vote for that block that another validator received from it."""
-        heights = {id_: {each.header.height for each in blocks} for id_, blocks in stored.items()}
+        heights = {id_: {block.header.height for block in blocks} for id_, blocks in stored.items()}
         return any(
             ("voted", vote.sender, vote.sequence) not in self._causes
             for holder, blocks in stored.items()
@@ -127,22 +134,24 @@ class Survey:
             self.replaced.add((node, height))
         if block.system_receipts:
             self._changes[height] = block
-        causes = [
+        keys = [
             ("sent", client_id(r.sender, spec.directory), r.number) for r in block.batch.requests
         ]
-        for _, client, number in causes:
+        for _, client, number in keys:
             self.requests[client].add(number)
-        causes += [("voted", v.sender, height) for v in block.certificate.votes if v.sender != node]
-        for key in causes:
+        keys += [("voted", v.sender, height) for v in block.certificate.votes if v.sender != node]
+        for key in keys:
             self._effects[key] = min(now, self._effects.get(key, now))
+        # A block's time is its proposer's clock, with a margin for the drift that is allowed.
         proposed_us = block.header.time_us - 2 * spec.parameters.clock_drift_us
         self._precedes((proposed_us, f"the proposer of block {height}"), now)
 
     def _precedes(self, cause: _Moment, effect: _Moment) -> None:
+        """Notes the clock skew that is proven if ``cause`` has a later time than its ``effect``."""
         self._skew = max(self._skew, (cause[0] - effect[0], cause[1], effect[1]))
 
     def _check_blocks(self) -> None:
-        installed = (height for each in self._installed.values() for height, _ in each)
+        installed = (height for states in self._installed.values() for height, _ in states)
         for height in range(1, max([0, *self._executed, *self._final, *installed]) + 1):
             if height not in self._executed:
                 raise Unusable(
@@ -160,6 +169,7 @@ class Survey:
                 if times_us := [at_us for reached, at_us in states if reached >= height]:
                     stored.setdefault(node, times_us[0])
             committee = epochs.at(height)
+            # A member without a trace may have been one of the f+1.
             needed = committee.weak_quorum - sum(i not in self.first_us for i in committee.ids)
             if len(stored) < needed:
                 others = ", ".join(id_ for id_ in committee.ids if id_ not in stored)
@@ -179,6 +189,7 @@ class Survey:
                 self._precedes(self._causes[key], effect)
         skew_us, ahead, behind = self._skew
         if skew_us > error_us:
+            # The suggestion is twice the proven skew, in milliseconds.
             raise Unusable(
                 f"the clock of {ahead} was at least {skew_us // 1000} ms ahead of that of "
                 f"{behind}, more than was stated: try --clock-error {skew_us // 500 + 1}ms"

@@ -1,11 +1,13 @@
-"""Lets the threads of one process share a party's folder, which serves one call at a time.
+"""Makes the threads that use ``chainsim.Party`` take turns with a party's folder.
 
-Calls use the folder in order of arrival. Other processes are refused meanwhile.
+The folder has the party's keys and its record of submitted transactions (*intents*). It serves one
+call, such as a payment or a query, at a time. Threads get it in order of arrival, and other
+processes are refused meanwhile.
 
 If the party gets no answer for a whole ``timeout``, a waiting submission returns a result whose
-``code`` is None, and other calls raise ``TimeoutError``. While a request that timed out is pending,
-new ones are refused in every thread, until it is repeated with its reference. ``wait()`` also ends
-that state, but never returns another thread's results.
+``code`` is None, and other calls raise ``TimeoutError``. A request that timed out stays pending,
+and blocks new submissions in every thread. Repeating it with its reference (idempotency key) ends
+that. So does ``Party.wait()``, which never returns another thread's results.
 """
 
 from __future__ import annotations
@@ -37,19 +39,19 @@ class Turns:
     def __init__(self) -> None:
         self._changed: Final = threading.Condition()
         self._queue: Final[list[object]] = []
-        self._answers = 0
+        self._answers = 0  # counts the network's answers, to show that the queue still moves
         self._latest: list[Intent] = []
         """The last submission that any thread has recorded."""
         self._local: Final = threading.local()
 
     def own(self) -> LastSubmission:
-        """The record of the calling thread."""
-        own: LastSubmission = vars(self._local).setdefault("last", LastSubmission())
-        return own
+        """Returns the calling thread's last submission."""
+        submission: LastSubmission = vars(self._local).setdefault("last", LastSubmission())
+        return submission
 
     @contextmanager
     def turn(self, timeout_us: int) -> Iterator[None]:
-        """Waits for all earlier calls. Raises ``NoTurn`` if they get no answer in a time-out."""
+        """Waits for all earlier calls. Raises ``NoTurn`` if they get no answer in time."""
         place = object()
         try:
             with self._changed:
@@ -66,22 +68,23 @@ class Turns:
                 self._changed.notify_all()
 
     def count_answer(self, *_: object) -> None:
-        """Gives the waiting threads more time: a long queue that moves is no outage."""
+        """Notes that the network has answered a call, which gives the waiting threads more time."""
         self._answers += 1
 
-    def choose_call(self, own: LastSubmission, last: list[Intent], is_new: bool) -> list[Intent]:
-        """The submission that a thread awaits, given the ``last`` one in the folder."""
+    def choose_call(self, thread: LastSubmission, last: list[Intent], is_new: bool) -> list[Intent]:
+        """Returns the submission whose results a thread should wait for. ``last`` is the latest one
+        in the folder, and ``is_new`` says that this thread has just made it."""
         if is_new:
-            own.intents = self._latest = last
-            own.unsent = None
+            thread.intents = self._latest = last
+            thread.unsent = None
         if last != self._latest:  # another program made it, perhaps before a crash
             return last
-        return own.intents or []
+        return thread.intents or []
 
 
 _TURNS: Final[dict[Path, Turns]] = {}
 
 
 def turns_of(folder: Path) -> Turns:
-    """The queue that all ``Party`` objects of ``folder`` share."""
+    """Returns the queue that all ``Party`` objects of ``folder`` share."""
     return _TURNS.setdefault(folder.resolve(), Turns())

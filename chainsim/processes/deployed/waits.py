@@ -1,12 +1,13 @@
-"""Finds the outages that a deployment's clients did not record from beginning to end.
+"""Finds the outages of a deployed network that no client watched from beginning to end.
 
-The service periods follow the requests of running clients. That leaves out two kinds of wait:
+``chainsim collect`` divides the time into periods with and without service, by how long running
+clients waited for results. That misses two kinds of wait, which this module adds:
 
-- ``submit`` ended before its request was executed. The request is recorded, so a wait that the
-  network caused is an outage.
-- The request is in the chain but in no trace, as after a restore. Clients take request numbers from
-  the clock, so the number is the earliest time at which it was sent. If that leaves room for an
-  outage, the service is unknown.
+- ``chainsim submit`` ended before its request was executed. The trace shows when the request was
+  sent, so a wait that the network caused is an outage.
+- The request is in the chain but in no trace, as after restoring a backup. Clients take request
+  numbers from the clock, so the number is the earliest time at which it was sent. If an outage fits
+  between that time and the request's block, the service in that period is unknown.
 """
 
 from __future__ import annotations
@@ -52,17 +53,18 @@ class Waits:
         self._origin_us: Final = origin_us
         self._interval_us: Final = context.parameters.block_interval_us
         self._sent_us: Final[defaultdict[NodeId, dict[int, int]]] = defaultdict(dict)
-        """By client and number: when each request was sent that no block contains yet."""
+        """By client and request number: the time of sending, while no block has the request."""
         self._left_us: Final[dict[tuple[NodeId, int], int]] = {}
-        """The same times for the requests that have outlasted a call, and are not given up."""
-        self._away: Final[set[NodeId]] = set()
+        """The time of sending of each request that was left pending when ``submit`` ended."""
+        self._away: Final[set[NodeId]] = set()  # the nodes that are down or paused
         self._height = 0
         self._served_us = 0
-        """When a block last had requests, and room for more."""
+        """The time of the last block that had requests and was not full, so left no backlog."""
         self._suspected: Final[list[Period]] = []
         """The waits that ended with an execution that no client watched."""
         self._left: Final[list[Period]] = []
-        """The finished waits of ``_left_us``, in which no validator may have held the request."""
+        """The periods in which a request was left pending. It may never have reached a validator,
+        so such a period counts as an outage only while the leader was down or paused."""
 
     def take(self, record: Record) -> None:
         """Applies the next record of the merged trace."""
@@ -86,29 +88,33 @@ class Waits:
     def leave(self, client: NodeId, numbers: Iterable[int]) -> None:
         """Notes that a call of ``client`` has ended without results for these requests."""
         sent_us = self._sent_us[client]
-        self._left_us.update({(client, it): sent_us[it] for it in numbers if it in sent_us})
+        self._left_us.update({(client, n): sent_us[n] for n in numbers if n in sent_us})
 
     def periods(self, service: ServiceTracker, history: History, end_us: int) -> list[Period]:
-        """The sorted periods of outage or unknown service, once all records were taken."""
+        """Returns the sorted periods of outage or unknown service. Call it after the last ``take``.
+        ``history`` says who led when, and when each node was stopped."""
         for client, number in list(self._left_us):
             self._close(client, number, end_us)
         leaderless = list(_leaderless(history, service.untraced, end_us))
         faults = (
-            Spans((it.from_us, it.until_us) for it in leaderless),
+            Spans((period.from_us, period.until_us) for period in leaderless),
             service.read(end_us).spans(*OUTAGE_STATES),
         )
+        # A wait counts if it was long enough to be late, or if it overlaps a known fault.
         slow = [
-            it
-            for it in self._suspected
-            if it.length_us + self._interval_us > service.late_us
-            or any(spans.within(it.from_us, it.until_us) > 0 for spans in faults)
+            wait
+            for wait in self._suspected
+            if wait.length_us + self._interval_us > service.late_us
+            or any(spans.within(wait.from_us, wait.until_us) > 0 for spans in faults)
         ]
+        # A missing leader is no outage in these periods, in which no request was left pending.
         idle = list(uncovered([Period("serving", 0, end_us)], _union(self._left)))
-        stalled = _union(it for it in slow if it.state == "stalled")
+        stalled = _union(wait for wait in slow if wait.state == "stalled")
         outages = overlay(stalled, list(uncovered(leaderless, idle)))
-        return overlay(_union(it for it in slow if it.state == "unknown"), outages)
+        return overlay(_union(wait for wait in slow if wait.state == "unknown"), outages)
 
     def _close(self, client: NodeId, number: int, at_us: int) -> None:
+        """Ends the wait of a request, if it was left pending."""
         if (sent_us := self._left_us.pop((client, number), None)) is not None:
             self._left.append(Period("stalled", sent_us + self._interval_us, at_us))
 
@@ -128,7 +134,7 @@ class Waits:
             self._served_us = at_us
 
     def _due_us(self, sent_us: int) -> int:
-        """When the next block was due for a request that was sent at ``sent_us``."""
+        """Returns the time at which the next block was due for a request sent at ``sent_us``."""
         return max(sent_us, self._served_us) + self._interval_us
 
 
@@ -136,7 +142,9 @@ def _leaderless(history: History, untraced: Container[NodeId], end_us: int) -> I
     """Yields the periods in which the leader's own trace shows that it was down or paused."""
     ends_us = [*(lead.at_us for lead in history.leads[1:]), end_us]
     for lead, until_us in zip(history.leads, ends_us, strict=True):
-        for stop in () if lead.node in untraced else history.stops.get(lead.node, ()):
+        if lead.node in untraced:
+            continue
+        for stop in history.stops.get(lead.node, ()):
             span = max(stop.from_us, lead.at_us), min(stop.until_us, until_us)
             if span[0] < span[1]:
                 reason = Reason("leader-out", (lead.node,), states=(stop.state,))

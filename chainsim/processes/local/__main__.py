@@ -1,4 +1,4 @@
-"""Entry point of the child processes that ``run --real`` starts."""
+"""Entry point of the child processes in which ``chainsim run --real`` runs its nodes."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import signal
 import sys
 
 PR_SET_PDEATHSIG = 1
+"""The option of Linux's prctl(2) that sets the signal which a process gets when its parent dies."""
 
 if __name__ == "__main__":
     gc.disable()  # imports leave almost no garbage, and looking for it delays the start
@@ -15,11 +16,14 @@ if __name__ == "__main__":
     from chainsim.processes.local.commands import EXIT_IO_ERROR
     from chainsim.support import event_loop
 
-    gc.freeze()
+    gc.freeze()  # later collections skip the imported modules
     gc.enable()
-    # A stopped process whose parent dies gets SIGHUP and SIGCONT; it still has files to remove.
+    # A child must remove the run's files if the parent dies, even while a fault has paused it with
+    # SIGSTOP. The kernel then sends it SIGHUP, which would end it, and SIGCONT, which wakes it.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    if sys.platform == "linux":  # it gets neither while a thread in an fsync hasn't stopped yet
+    # Linux sends neither signal if a thread is still in an fsync and so hasn't stopped yet. Ask for
+    # SIGCONT explicitly.
+    if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGCONT))
     try:
         event_loop.run(serve)

@@ -1,6 +1,7 @@
-"""The parent's handle on one child process of a local network.
+"""The parent's handle on one of the child processes in which ``run --real`` runs its nodes.
 
-It is in a process group of its own, so that a Ctrl-C reaches only the parent, which then ends it.
+The parent sends commands to the child's standard input, and reads the child's *journal* (trace
+file). The child has its own process group, so that Ctrl-C reaches only the parent, which ends it.
 """
 
 from __future__ import annotations
@@ -53,15 +54,17 @@ class Child:
         os.set_blocking(self._pipe.fileno(), False)
         self._unsent: Final = bytearray()
         self.opened = self.connected = self.started = False
+        """Whether the child was sent ``Open``, has reached its peers, and was sent ``Start``."""
         self.faults: tuple[ActiveFault, ...] = ()
-        """The active faults last sent to the child."""
+        """The active faults that were last sent to the child."""
         self.access_changes = 0
-        """The number of changes of the candidates' access that the child was sent."""
+        """How many ``AccessChanged`` commands it was sent; they say which new nodes get blocks."""
         self.report: Report | None = None
         self.snapshot: Snapshot | None = None
         self.pending_reads = 0
         """Number of unanswered ``Read`` commands."""
         self.struck: DiskFaultTriggered | None = None
+        """Set once the child has announced that it kills itself because of a disk fault."""
         self.send(prepare)
 
     def __str__(self) -> str:

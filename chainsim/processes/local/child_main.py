@@ -1,4 +1,8 @@
-"""A child process of a local network, which runs its nodes on the parent's commands.
+"""The main loop of a child process of ``run --real``, which runs nodes on the parent's commands.
+
+Commands arrive on standard input. The child answers through its *journal*, a trace file that the
+parent reads. Each node has a *driver*, which connects it to sockets, files and timers, and all
+share the process's ``Conditions``, which apply the scenario's latencies and faults.
 
 If the parent dies, standard input closes; the child then removes the network's files and exits.
 """
@@ -100,12 +104,13 @@ class Member:
                 self._journal,
                 self._now_us,
                 self._conditions,
-                self._scheduled,
+                self._set_wake_up,
             )
             self._drivers[id_].user.signed_us.update(opening.open_requests[id_])
         self._booted: Final = trio.Event()
 
     def _signers(self, id_: NodeId) -> tuple[Signer, ...]:
+        """Returns a node's private keys: all that a validator holds, or else its single key."""
         site, keys = self._conditions.sites[id_], self._setup.keys
         if site.keys is not None:
             return site.keys.held
@@ -129,11 +134,11 @@ class Member:
             self._conditions.follow(self._now_us(), ())
             for driver in self._drivers.values():
                 driver.stop()
-            self._read()
+            self._write_snapshot()
 
     async def _execute(self, command: Command, nursery: trio.Nursery) -> None:
         match command:
-            case Start(origin_ns=origin_ns, again=again):
+            case Start(origin_ns=origin_ns, again=again):  # ``again``: later than time 0
                 self._origin_ns = origin_ns
                 await trio.sleep(max(0, origin_ns - wall_clock.common_ns()) / 1e9)
                 for driver in self._drivers.values():
@@ -144,20 +149,21 @@ class Member:
                 self._booted.set()
             case Orders(orders=orders):
                 for order in orders:
-                    wanted = self._drivers[order.client].user.wanted
-                    wanted[order.ticket] = order.operation, order.cosigners, ""
+                    unsigned = self._drivers[order.client].user.wanted
+                    unsigned[order.ticket] = order.operation, order.cosigners, ""  # no entry node
                 nursery.start_soon(self._submit_orders, orders)
             case Faults(active=active):
                 self._conditions.follow(self._now_us(), active)
-                self._scheduled()
+                self._set_wake_up()
                 for driver in self._drivers.values():
                     driver.wake()
             case AccessChanged():
                 self._setup.nodes.set_access(command)
-            case _:
-                self._read()
+            case _:  # a Read
+                self._write_snapshot()
 
     async def _connect(self, nursery: trio.Nursery) -> None:
+        """Listens and dials peers. Tells the parent if all are reached before the nodes boot."""
         drivers = self._drivers.values()
         for driver in drivers:
             if self._prepare.listener is not None:
@@ -188,10 +194,11 @@ class Member:
         while True:
             self._conditions.scheduler.catch_up(self._now_us())
             with trio.CancelScope() as self._sleep:
-                self._scheduled()
+                self._set_wake_up()
                 await trio.sleep_forever()
 
-    def _scheduled(self) -> None:
+    def _set_wake_up(self) -> None:
+        """Makes the delivery loop wake when the earliest scheduled event is due."""
         heap = self._conditions.scheduler.heap
         wait_s = (heap[0][0] - self._now_us()) / 1e6 if heap else inf
         self._sleep.deadline = trio.current_time() + wait_s
@@ -202,6 +209,7 @@ class Member:
             await trio.sleep(REPORT_US / 1e6)
 
     def _report(self) -> None:
+        """Writes the faults' effects, the nodes' status and the message counts to the journal."""
         for effects in self._conditions.touched():
             self._journal.add(effects)
         drivers, now_us = self._drivers.values(), self._now_us()
@@ -210,7 +218,7 @@ class Member:
         self._journal.add(Report(now_us, now_us, cpu_us, node_reports(drivers), traffic))
         self._journal.flush()
 
-    def _read(self) -> None:
+    def _write_snapshot(self) -> None:
         self._report()
         self._journal.add(snapshot(self._drivers.values()))
         self._journal.flush()

@@ -1,4 +1,7 @@
-"""Commands from the parent to its child processes, sent over their standard input.
+"""The commands that ``run --real`` sends to the child processes that run its nodes.
+
+A child gets ``Prepare``, ``Open`` and ``Start`` in this order, over its standard input. The other
+commands can follow ``Open`` at any time.
 
 Commands are pickled: the pipe is private, and both ends run the same code.
 """
@@ -36,7 +39,7 @@ class Open(NamedTuple):
 
     journal: Path
     generations: tuple[int, ...]
-    """The key generations that a validator holds."""
+    """The numbers of the keys that a validator holds; each key change makes a new generation."""
     open_requests: dict[NodeId, dict[int, int]]
     """Signing times of requests left pending by an earlier process, by client and number."""
 
@@ -55,7 +58,9 @@ class Order(NamedTuple):
     at_us: int
     client: NodeId
     ticket: int
+    """The transaction's number among this client's, by which it is known until it is signed."""
     operation: bytes
+    """The encoded transaction."""
     cosigners: tuple[str, ...]
 
 
@@ -66,16 +71,17 @@ class Orders(NamedTuple):
 
 
 class ActiveFault(NamedTuple):
-    """An active fault window of the parent's scheduler, for a child to reproduce."""
+    """A fault that is in effect in the parent's schedule, and that a child must apply too."""
 
     order: tuple[int, int]
+    """(The fault's index, the number of this occurrence), which identifies and sorts it."""
     fault: Fault
     name: str
     began_us: int
     primary: NodeId
-    """The node that the selector ``primary`` resolved to when the fault began."""
+    """The node that led when the fault began, if the fault targets ``primary``; else empty."""
     struck: bool
-    """Whether the fault's power cut has already happened, or was called off."""
+    """For a fault that cuts the power: whether the cut has happened, or is no longer to happen."""
 
 
 class Faults(NamedTuple):
@@ -85,7 +91,8 @@ class Faults(NamedTuple):
 
 
 class Read(NamedTuple):
-    """Command: write a ``Snapshot`` to the trace file; if ``last``, stop the nodes first."""
+    """Command: write a ``Snapshot`` of the nodes' state to the trace file. With ``last``, the nodes
+    stop first."""
 
     last: bool
 

@@ -1,4 +1,7 @@
-"""Applies a scenario's latencies and faults to the nodes of one process.
+"""Applies a scenario's latencies and faults inside one child process of ``run --real``.
+
+The parent decides when faults begin and end. A *window* is one period in which a fault is active,
+and its ``touched`` counts what the fault did, such as dropping messages.
 
 The process runs the simulator's links and timers on the real clock. Each message from a socket
 passes through its simulated link before it reaches the node.
@@ -35,6 +38,7 @@ class Site(SimHost):
     """The driver's delivery callback; set only if the node runs in this process."""
 
     def arrive(self, now_us: int, event_id: int, message: Message) -> None:
+        """Delivers a message after its link delay. The event id's top bits name the sender."""
         self.deliver(self._world.hosts[event_id >> INSTANCE_SHIFT].id, message, message.wire_size)
 
     def timer_expires(self, now_us: int, event_id: int, key: TimerKey) -> None:
@@ -65,10 +69,11 @@ class Conditions(World):
         return site
 
     def primary(self) -> SimHost:
+        """Returns the node that the parent saw as the leader when the fault being added began."""
         return self.sites[self._primary]
 
     def follow(self, now_us: int, faults: Sequence[ActiveFault]) -> None:
-        """Replaces the set of active faults."""
+        """Ends and begins fault windows so that exactly ``faults`` are active."""
         new = {fault.order: fault for fault in faults}
         for window in list(self._active):
             if window.order in new:
@@ -83,11 +88,12 @@ class Conditions(World):
             window = Window(planned, self, fault.began_us)
             window.struck = fault.struck
             self._active.append(window)
-            self._active.sort(key=lambda each: each.order)
+            self._active.sort(key=lambda active: active.order)
             self.interpreter.change(now_us, window)
 
     def strikes(self, site: Site, boundary: str) -> bool:
-        """Whether a full-disk or power-cut fault kills the node at this step of a disk write."""
+        """Whether a full disk or a power cut kills the node at the ``boundary`` of a write: before
+        it ("full"), after it ("written") or after its fsync ("synced")."""
         return site.disk_watched and any(
             site in window.hit(primitive.nodes)
             for window in self._active
@@ -100,15 +106,16 @@ class Conditions(World):
         """Yields each fault's effects since the last call, such as the messages it dropped."""
         for window in (*self._ended, *self._active):
             touched, reported = window.touched, self._reported.get(window.order, {})
-            deeds = tuple(it for it in touched.nodes.values() if it != Deeds(it.node))
+            # Deeds are a Byzantine validator's acts. Those that equal an empty record are left out.
+            deeds = tuple(acts for acts in touched.nodes.values() if acts != Deeds(acts.node))
             has_more = touched.counts != reported or touched.chances or touched.covered
             if has_more or touched.why or deeds:
-                more = {
+                added = {
                     what: count - reported.get(what, 0) for what, count in touched.counts.items()
                 }
                 yield FaultEffects(
                     window.order,
-                    more,
+                    added,
                     touched.chances,
                     touched.covered,
                     touched.why,
@@ -116,13 +123,14 @@ class Conditions(World):
                     tuple(sorted(touched.unchanged)),
                     deeds,
                 )
-                touched.nodes.update((it.node, Deeds(it.node)) for it in deeds)
+                # Start again from zero, because the parent adds up the reports.
+                touched.nodes.update((acts.node, Deeds(acts.node)) for acts in deeds)
                 self._reported[window.order] = dict(touched.counts)
                 touched.chances, touched.covered, touched.why = 0, 0, ""
         self._ended.clear()
 
     def losses(self) -> Traffic:
-        """Counts of the messages that simulated links have dropped."""
+        """Counts the messages that the simulated links have dropped."""
         traffic = Traffic()
         for (kind, cause), count in self.network.dropped.items():
             traffic.drop(kind.TYPE, cause, count)

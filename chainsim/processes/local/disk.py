@@ -1,4 +1,9 @@
-"""Applies disk faults to a node's real files, from the parent process."""
+"""Applies a scenario's disk faults to a node's real files, from the parent of ``run --real``.
+
+Killing a process loses no writes, so a power cut is imitated by cutting each file back to its last
+fsync. An *area* names one of the node's files, such as its vote log. A file's *generation* changes
+whenever the node rewrites it, which makes earlier lengths and corruptions irrelevant.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +46,8 @@ class RealDisk(Disk):
         self._corrupted.clear()
 
     def crash(self, survival: Survival) -> int:
+        """Discards what a crash loses. The ``synced`` data survives, or all ``written`` data, or
+        ``nothing``. With ``unnoticed``, all is lost, but the files look new instead of missing."""
         if survival == "synced":
             for area, mark in self.marks.items():
                 self._truncate(area, mark)
@@ -58,7 +65,7 @@ class RealDisk(Disk):
         if unsynced <= 0 or self._generation(area) != mark.generation:
             return
         kept = 0
-        if self.tears is not None:
+        if self.tears is not None:  # the random source of an active torn-write fault
             kept = 1 + self.tears.below(unsynced)
             self.torn_effects.add(TORN_FILES)
         os.truncate(path, mark.length + kept)
@@ -67,14 +74,16 @@ class RealDisk(Disk):
         return wal.generation((self._folder / area).read_bytes(), self._owner, area)
 
     def rot(self, area: Area, records: int, stream: Stream, because: Touched | None = None) -> None:
+        """Flips one random bit in each of ``records`` records. ``because`` is the fault's counter,
+        which counts a record once a boot reads it."""
         path = self._folder / area
         if not path.exists():
             return
         with path.open("r+b") as file:  # its process may replace it, or append, at any time
             data = file.read()
             generation = wal.generation(data, self._owner, area)
-            sound = wal.read(data, self._owner, area, Mark(0, 0, 0), self._formats[area].decoder)
-            ends = wal.ends(data[: sound.length])
+            intact = wal.read(data, self._owner, area, Mark(0, 0, 0), self._formats[area].decoder)
+            ends = wal.ends(data[: intact.length])
             for record in stream.sample(range(len(ends) - 1), records):
                 bit = ends[record] * 8 + stream.below((ends[record + 1] - ends[record]) * 8)
                 file.seek(bit // 8)
@@ -87,5 +96,6 @@ class RealDisk(Disk):
             if generation == self._generation(area):
                 touched.add(ROTTEN_RECORDS)
         self._corrupted.clear()
-        binding = {area: each for area, each in self._formats.items() if each.binds}
+        # Only damage to the files that record what the node has signed can prevent a boot.
+        binding = {area: format_ for area, format_ in self._formats.items() if format_.binds}
         return durable.find(self._real.image(), self._owner, binding)

@@ -1,4 +1,9 @@
-"""A node driver that injects a scenario's latencies and faults."""
+"""Runs one node of ``run --real``, and injects the scenario's latencies and faults.
+
+A *driver* connects a node's logic to real sockets, files and timers. This one also consults the
+process's ``Conditions``, which know the active faults. The node's *site* in them has its possibly
+wrong clock, its slowdown and its event handler, which a Byzantine fault can replace.
+"""
 
 from __future__ import annotations
 
@@ -46,11 +51,13 @@ class FaultyDriver(Driver):
         self._scheduled: Final = scheduled
         self._site.node, self._site.handler = role.node, role.node.handle
         self._site.deliver = self.deliver
+        # The parent needs each file's synced length, to cut the file back for a power loss.
         journal.add(Synced(self.id, self._files.flush().superblock.marks))
 
     def boot(self, at_us: int) -> None:
         super().boot(at_us)
         if isinstance(self.node, Client):
+            # Give up the requests that an earlier process signed, but that the disk has lost.
             for number in [n for n in self.user.signed_us if n not in self.node.open_numbers]:
                 self._emit(SubmissionRefused(0, number, "disk-lost"))
 
@@ -61,11 +68,13 @@ class FaultyDriver(Driver):
         return self._site.handler(event)
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:
+        """Puts a message from a socket on its simulated link, which may delay or drop it."""
         conditions = self._conditions
         conditions.network.unicast(self.now_us(), conditions.sites[sender], self.id, message)
         self._scheduled()
 
     def _claim(self, claim: Claim) -> None:
+        """Traces a statement of the protocol about itself, for the parent's checks."""
         self._record(Claimed(self.now_us(), self.id, claim))
 
     def _announce(self, now_us: int, message: Message) -> None:
@@ -76,14 +85,14 @@ class FaultyDriver(Driver):
     # Slowdown faults sleep for the extra time that the work should have taken.
 
     async def _step(self, event: Event) -> None:
-        if not self._site.slowed_by:  # asking for the CPU time often costs a process its turn
+        if not self._site.slowed_by:  # reading the CPU time often makes the kernel switch processes
             await super()._step(event)
             return
         began_ns = wall_clock.cpu_ns()
         effects = self._handle(event)
         took_s = (wall_clock.cpu_ns() - began_ns) / 1e9
-        for touched in self._site.slowed_by:
-            touched.add(SLOWED)
+        for counter in self._site.slowed_by:
+            counter.add(SLOWED)
         await self._prolong(took_s, lambda: self._site.factor_ppm)
         self._act(effects)
 
@@ -91,12 +100,13 @@ class FaultyDriver(Driver):
         began_s = trio.current_time()
         await super()._sync(flush)
         took_s = trio.current_time() - began_s
-        for touched in self._site.fsyncs_slowed_by:
-            touched.add(SLOW_FSYNCS)
+        for counter in self._site.fsyncs_slowed_by:
+            counter.add(SLOW_FSYNCS)
         await self._prolong(took_s, lambda: self._site.fsync_factor_ppm)
 
     async def _prolong(self, took_s: float, factor_ppm: Callable[[], int]) -> None:
-        """Sleep in short steps, so that the delay ends when the fault does."""
+        """Sleeps until work of ``took_s`` has taken the fault's factor (in millionths) times as
+        long. It sleeps in short steps, so that the delay ends when the fault does."""
         done_s = trio.current_time()
         while (left_s := done_s + took_s * (factor_ppm() / PPM - 1) - trio.current_time()) > 0:
             await trio.sleep(min(left_s, 0.05))
@@ -114,9 +124,12 @@ class FaultyDriver(Driver):
         self._die_at("synced")
 
     def _die_at(self, boundary: str) -> None:
+        """Kills this process if a disk fault is due at this ``boundary`` of a write: before it
+        ("full"), after it ("written") or after its fsync ("synced")."""
         if not self._conditions.strikes(self._site, boundary):
             return
         if boundary == "written" and self._syncs is None:
+            # The write is still buffered in this process, and has to reach the file first.
             self._files.flush().write()
         self.journal.add(DiskFaultTriggered(self.id, boundary))
         self.journal.flush()

@@ -25,6 +25,7 @@ from scenarios.tables.expect_spec import Expect
 MAX_VALIDATORS: Final = 32
 """Each validator is a process of about 60 MB, and all share one machine's cores."""
 MAX_NAMED: Final = 8
+"""The maximum number of ignored settings that a note lists by name."""
 FAULT_FREE_EVENTS: Final = (
     "block",
     "checkpoint",
@@ -33,7 +34,7 @@ FAULT_FREE_EVENTS: Final = (
     "committed",
     "checkpoint-stable",
 )
-"""The ``expect.sometimes`` events that occur without any fault."""
+"""The events that a scenario can still expect (``expect.sometimes``) without its faults."""
 
 
 class Impossible(Refused):
@@ -68,7 +69,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
 
 
 def simulated_only(scenario: Scenario) -> tuple[str, ...]:
-    """The faults that can't happen to real processes, each with the reason."""
+    """Describes each fault that can't happen to real processes, with the reason."""
     return tuple(
         f"faults[{index}], {fault.kind} ({why})"
         for index, fault in enumerate(scenario.faults)
@@ -77,21 +78,24 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
 
 
 def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
-    """A note that lists the scenario's hardware settings that real nodes ignore; empty if none.
+    """Returns a note on the scenario's hardware settings that real nodes ignore; empty if none.
     With ``models_links``, bandwidths still apply and are not listed."""
     paths = ["cpu.cores"] if scenario.cpu.cores else []
     paths += ["network.downlink"] if scenario.network.downlink else []
     paths += (path for path, _, _ in own_values(scenario))
-    paths = [it for it in paths if not (models_links and it.endswith(("bandwidth", "downlink")))]
+    if models_links:
+        paths = [path for path in paths if not path.endswith(("bandwidth", "downlink"))]
     named = listed(paths, MAX_NAMED)
     return f"Ignored, because real nodes use their own hardware: {named}." if paths else ""
 
 
 def _unsupported_reason(fault: Fault) -> str:
+    """Explains why a fault needs a simulation; empty if it works with real processes."""
+    # The leader at time 0 is known before the run, but a later one is not.
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
     if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
         return 'checks must know the Byzantine nodes in advance: name a validator, not "primary"'
-    return next(filter(None, (each.simulated_only() for each in fault.primitives())), "")
+    return next(filter(None, (part.simulated_only() for part in fault.primitives())), "")
 
 
 def _without_fault_expectations(expect: Expect, kept: tuple[Fault, ...]) -> Expect:

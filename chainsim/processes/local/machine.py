@@ -1,4 +1,8 @@
-"""The parent's proxy for a node in a child process; it turns faults into signals."""
+"""The parent's stand-ins for the nodes that ``run --real`` runs in child processes.
+
+The simulator's fault code acts on hosts. ``Machine`` is such a host, but it kills or pauses a real
+process, and damages real files. ``Remote`` stands in for the node on that host.
+"""
 
 from __future__ import annotations
 
@@ -45,6 +49,7 @@ class Remote:
         return status.view, status.active, status.executed, status.stable
 
     def held(self) -> dict[str, int]:
+        """Returns the peak size of each of the node's buffers, by name."""
         return dict(self.report.status.held)
 
     def waits_for(self) -> str:
@@ -70,10 +75,10 @@ class Machine(SimHost):
         self.disk = RealDisk(folder / spec.id, spec.id, spec.formats)
         self.busy_until_us = 0
         self.orders: Final[dict[int, Order]] = {}
-        """Transactions that the client hasn't signed yet, by ticket."""
+        """The transactions that the client hasn't signed yet, by ticket (counted from 1)."""
         self.planned = 0
         """The number of planned transactions that the child process is sent in advance."""
-        self._offered = 0
+        self._offered = 0  # the number of transactions whose time has come
 
     # The process
 
@@ -82,6 +87,7 @@ class Machine(SimHost):
         self.node = Remote(self.id, BOOTING, self.first)
 
     def kill(self, now_us: int, survival: Survival) -> None:
+        """Kills the node's process. ``survival`` says which of its writes stay on the disk."""
         self._processes.kill(self.id)
         self.incarnation += 1
         self.kept = self.buffer_peaks()
@@ -128,7 +134,7 @@ class Machine(SimHost):
         """Updates pending requests and disk counters from a trace record of the child process."""
         match record:
             case Submitted():
-                del self.orders[next(iter(self.orders))]
+                del self.orders[next(iter(self.orders))]  # a client signs the oldest order first
                 self.user.signed_us[record.number] = record.at_us
             case records.Final():
                 del self.user.signed_us[record.number]
@@ -140,4 +146,5 @@ class Machine(SimHost):
                 self.disk.appended = max(self.disk.appended, self.disk.synced)
 
     def has_orders(self) -> bool:
+        """Whether a request awaits its result, or a transaction is due but not signed yet."""
         return bool(self.user.signed_us) or next(iter(self.orders), 1 << 62) <= self._offered

@@ -1,7 +1,8 @@
-"""Merges the traces of several processes in time order.
+"""Merges the traces of the child processes of ``run --real`` in time order, while they run.
 
 Processes of one machine share the monotonic clock, and a message takes longer than its resolution,
-so causes precede effects. A record is released once every source has reported up to its time.
+so causes precede effects. A record is released once every *source* (running process) has reported
+up to its time.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Runs a scenario as processes of this machine, and checks their merged trace.
+"""``run --real``: runs a scenario as processes of this machine, and checks their merged trace.
 
 The operating system schedules the processes, so a run can't be replayed. Its digest only names the
 run folder.
@@ -11,8 +11,8 @@ In the summary, ``virtual_time_us`` is wall-clock time, and a request's wait for
 (``client-cpu``) includes the client's fsync. A stalled process can make validators replace a
 healthy leader, so the checks tolerate such a view change.
 
-Newcomers start with the other nodes. A new node gets no blocks until its ``admit`` is due, and then
-follows the same two stages as in a simulation.
+A node that the scenario adds during the run starts with the others. It gets no blocks until its
+``admit`` action is due. As in a simulation, it then first follows the chain, and later validates.
 """
 
 from __future__ import annotations
@@ -76,15 +76,16 @@ class RealRun:
         assert isinstance(self.simulation.world, RealWorld)
         self.world: Final = self.simulation.world
         self.world.dispatch.on_access = self.world.access_changes.append
-        # These nodes start with the others, but no validator owes them blocks yet.
+        # Nodes that join later start with the others, so the checks must not expect them to keep
+        # up.
         self.world.entrants.update(self.simulation.nodes.newcomers.nodes)
         self.simulation.suite.cluster.strangers.update(self.world.entrants)
         self.result: RunResult | None = None
         self._interrupted = False
-        self._undisturbed: RealRun | None = None
-        """The run without faults, once it has started."""
+        self._baseline_run: RealRun | None = None
+        """The run of the same scenario without faults, for comparison, once it has started."""
         self._calm_us = 0
-        """The time after which the checks have seen the last fault and the last boot."""
+        """One second after the last fault or boot was pending. The checks must see beyond it."""
         self._steps: Final = self._play()
 
     def step(self) -> None:
@@ -113,9 +114,9 @@ class RealRun:
         self.world.processes.close()
 
     def _progress(self) -> Progress:
-        if self._undisturbed is None:
+        if self._baseline_run is None:
             return self.world.progress()
-        progress = self._undisturbed.world.progress()
+        progress = self._baseline_run.world.progress()
         return replace(progress, baseline=BaselineProgress(0, progress.now_us, "last"))
 
     def _play(self) -> Steps[None]:
@@ -128,6 +129,7 @@ class RealRun:
         closing = None
         world.close()
         if not self._interrupted and (ended == "duration" or self._wants_more()):
+            # Measure now, and then run on so that the checks see whether the network recovers.
             closing = yield from self._read(last=False)
             simulation.seal()
             yield from self._until(self._is_decided)
@@ -167,14 +169,17 @@ class RealRun:
             self._record(self.world.now_us)
 
     def _record(self, until_us: int) -> None:
+        """Passes the merged records before ``until_us`` to the checks and measurements."""
         for record in self.world.processes.merge.ready(until_us):
             self.simulation.recorder.take(record)
 
     def _wants_more(self) -> bool:
+        """Whether some check needs the run to go on before it can give its verdict."""
         now_us = self.world.processes.merge.until_us
         return self.simulation.suite.wants_more(now_us, self.world.standings())
 
     def _is_decided(self) -> bool:
+        """Whether the checks have seen enough, after the scenario's duration, to end the run."""
         world, known_us = self.world, self.world.processes.merge.until_us
         if world.faults.ahead or any(child.report is None for child in world.running()):
             self._calm_us = world.now_us + 1_000_000
@@ -189,6 +194,7 @@ class RealRun:
         for child in asked:
             child.pending_reads += 1
             child.send(Read(last))
+        # A child that a disk fault has killed (``struck``) will never answer.
         while any(child.pending_reads and child.struck is None for child in asked):
             yield
             processes.poll()
@@ -215,12 +221,12 @@ class RealRun:
         return Reading(now_us, end, world.messages())
 
     def _baseline(self) -> Steps[RunResult | None]:
-        """Runs the scenario without faults if ``expect.beside`` asks for a baseline."""
+        """Runs the scenario without faults, if its ``expect.beside`` asks for that comparison."""
         scenario = self.simulation.scenario
         if scenario.expect.beside is None:
             return None
         with started(undisturbed(scenario), Recorder()) as other:
-            self._undisturbed = other
+            self._baseline_run = other
             while other.result is None and not self._interrupted:
                 yield
                 other.step()

@@ -1,4 +1,4 @@
-"""Starts, signals and reads the processes of a local network.
+"""Starts, kills and pauses the child processes of ``run --real``, and reads their trace files.
 
 Each group of nodes always has a process. A killed one is replaced at once by an idle one, so that a
 node's boot time excludes Python's start-up. The listening sockets belong to the parent, so ports
@@ -35,7 +35,8 @@ SILENT_US: Final = 300_000_000
 """A child that reports nothing for this long has failed, however busy the machine is."""
 PAUSE_THRESHOLD_US: Final = 1_000_000
 """Shorter unplanned pauses aren't recorded, because they are normal on a busy machine. The
-threshold is at most half a protocol time-out: after a full one, peers may suspect the node."""
+threshold is lowered to half a protocol time-out if that is less, since peers may suspect a node
+that pauses for a whole one."""
 
 
 class Supervisor:
@@ -72,7 +73,7 @@ class Supervisor:
         return list(dict.fromkeys(self._children.values()))
 
     def of(self, node: NodeId) -> Child:
-        """The child process that runs a node, or will run it once started."""
+        """Returns the child process that runs a node, or will run it once started."""
         return self._children[node]
 
     @property
@@ -88,7 +89,7 @@ class Supervisor:
             self._spawn(nodes)
 
     def _spawn(self, nodes: tuple[NodeId, ...]) -> None:
-        ports = {id_: each.getsockname()[1] for id_, each in self._sockets.items()}
+        ports = {id_: server.getsockname()[1] for id_, server in self._sockets.items()}
         listener = self._sockets[nodes[0]].fileno() if nodes[0] in ports else None
         self._spawned += 1
         prepare = Prepare(self._scenario, nodes, self._folder, ports, listener)
@@ -105,7 +106,7 @@ class Supervisor:
     def kill(self, node: NodeId) -> None:
         """Kills a node's process, reads the rest of its trace, and spawns an idle replacement."""
         child = self._dedicated_child(node)
-        if child.opened:
+        if child.opened:  # else it is still an idle replacement, which can stay
             if child.process.poll() not in (None, -signal.SIGKILL):
                 raise child.failure()
             child.kill()
@@ -142,11 +143,11 @@ class Supervisor:
         for child in self.children:
             is_gone = child.process.poll() is not None
             self._read(child)
-            if is_gone and child.struck is None:
+            if is_gone and child.struck is None:  # no disk fault made it kill itself
                 raise child.failure()
             if self.now_us - self.merge.sources.get(child, self.now_us) > SILENT_US:
                 raise ProcessFailed(f"{child} has not reported for {SILENT_US // 10**6} s")
-            child.send()
+            child.send()  # writes any commands that didn't fit into the pipe before
 
     def _read(self, child: Child) -> None:
         for entry in child.reader.more():
@@ -173,9 +174,9 @@ class Supervisor:
         if child.report is None:
             return
         since_us = self.merge.sources[child]
-        stood_us = report.at_us - since_us - REPORT_US - (report.cpu_us - child.report.cpu_us)
-        if stood_us >= self._pause_threshold_us:
-            self.stood_us = max(self.stood_us, stood_us)
+        paused_us = report.at_us - since_us - REPORT_US - (report.cpu_us - child.report.cpu_us)
+        if paused_us >= self._pause_threshold_us:
+            self.stood_us = max(self.stood_us, paused_us)
             for node in child.nodes:
                 self.merge.add(NodeChanged(since_us, node, "paused"))
                 self.merge.add(NodeChanged(report.at_us, node, "resumed"))
@@ -184,8 +185,8 @@ class Supervisor:
         """Ends all processes, and closes the sockets."""
         for child in self.children:
             child.kill()
-        for each in self._sockets.values():
-            each.close()
+        for server in self._sockets.values():
+            server.close()
 
 
 def _traffic(child: Child) -> Traffic:

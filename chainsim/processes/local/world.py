@@ -1,4 +1,11 @@
-"""A world whose hosts are real processes, and whose faults follow the real clock."""
+"""The parent's side of ``run --real``: it applies a scenario to nodes in child processes.
+
+In the simulator, a *world* holds the hosts, the network and the schedule of faults. ``RealWorld``
+keeps that schedule, but follows the real clock, and its hosts (*machines*) stand for real
+processes. It tells the children which fault *windows* (periods in which a fault is active) are
+open, and reads their *journals* (trace files) for results and for events that trigger further
+faults.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +84,7 @@ class RealWorld(World):
         self._triggers: Final[deque[Record]] = deque()
         """Unprocessed records that may trigger faults."""
         self.access_changes: Final[list[records.AccessChanged]] = []
-        """Every change of a candidate's access, because a restarted child needs them all."""
+        """Every change in which new nodes may get blocks. A restarted child needs them all."""
         for kind in _PARENT_RECORDS:
             self.recorder.subscribe(kind, self.processes.merge.add)
 
@@ -90,10 +97,11 @@ class RealWorld(World):
         no others gets them all in advance, so that it never waits for the parent process."""
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
-        ordered = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
-        ordered.update(step.party for step in setup.plan if step.verb)  # it awaits results
+        # The parties with a step that waits for other steps, or for its own transactions' results.
+        dependent = {s.party for s, place in zip(setup.plan, setup.places, strict=True) if place}
+        dependent.update(step.party for step in setup.plan if step.verb)
         for step in setup.plan:
-            if step.at_us <= setup.scenario.duration and step.party not in ordered:
+            if step.at_us <= setup.scenario.duration and step.party not in dependent:
                 machine = self.machines[setup.nodes.client_of(step.party)]
                 ticket = machine.planned = machine.planned + 1
                 order = Order(step.at_us, machine.id, ticket, step.operation, step.cosigners)
@@ -105,16 +113,15 @@ class RealWorld(World):
     def _groups(self, scenario: Scenario) -> Iterator[tuple[NodeId, ...]]:
         """Groups nodes into processes. Each validator gets its own, as does each client that may
         crash, pause or attack; the other clients share one."""
-        hit = [
+        targets = [
             host
             for fault in scenario.faults
             for primitive in fault.primitives()
             if isinstance(primitive, Down | Freeze | FullDisk | PowerCut | HostileClient)
             for host in Selection(self, "", fault).hosts(primitive.nodes)
         ]
-        alone = {
-            host.id: None for host in (*self.validators, *sorted(hit, key=lambda it: it.instance))
-        }
+        targets.sort(key=lambda host: host.instance)
+        alone = dict.fromkeys(host.id for host in (*self.validators, *targets))
         yield from ((id_,) for id_ in alone)
         if others := tuple(id_ for id_ in self.machines if id_ not in alone):
             yield others
@@ -153,7 +160,7 @@ class RealWorld(World):
         child.send(Open(child.journal, () if keys is None else keys.generations, requests))
 
     def _update_children(self) -> None:
-        """Sends faults and candidates to each child, and boots those that should be up."""
+        """Sends new faults and access changes to each child, and boots those that should be up."""
         self._windows.update((window.order, window) for window in self.faults.active)
         faults = tuple(map(self._active, self.faults.active))
         for child in self.processes.children:
@@ -174,8 +181,10 @@ class RealWorld(World):
                 self.processes.start(child)
 
     def _active(self, window: Window) -> ActiveFault:
+        """Describes an open fault window for the children."""
         fault = window.planned.fault
         primary = window.hit(("primary",))[0].id if "primary" in fault.selectors() else ""
+        # Once the scenario's duration is over (``closed``), a pending power cut is called off.
         struck = window.struck or (self.closed and any(window.of(PowerCut)))
         return ActiveFault(
             window.order, fault, window.planned.name, window.began_us, primary, struck
@@ -193,7 +202,7 @@ class RealWorld(World):
                     self.machines[id_].on_report(report)
             case Synced():
                 self.machines[entry.node].disk.marks = entry.marks
-            case FaultEffects():
+            case FaultEffects():  # add a child's counts to the totals of what the fault did
                 touched = self._windows[entry.window].touched
                 is_first = bool(entry.counts) and not touched.counts
                 for what, count in entry.counts.items():
@@ -220,34 +229,35 @@ class RealWorld(World):
             machine.boot(now_us)
 
     def _react(self, record: Record) -> None:
-        director, host, now_us = self.faults, self.machines[record.node], self.processes.now_us
+        """Passes a child's record to the fault scheduler, since it may trigger a fault."""
+        faults, host, now_us = self.faults, self.machines[record.node], self.processes.now_us
         match record:
             case records.Reached():
                 if record.event == "epoch-entered":
-                    director.orders.in_force(record.sequence)
-                director.happened(now_us, record.event, host, record.view, record.sequence)
+                    faults.orders.in_force(record.sequence)
+                faults.happened(now_us, record.event, host, record.view, record.sequence)
             case records.Executed(block=block, replayed=False) if block is not None:
-                director.orders.executed(block)
+                faults.orders.executed(block)
                 self.dispatch.on_executed(record)  # the merged trace has it only later
                 for event in ("executed", "height"):
-                    director.happened(now_us, event, host, block.certificate.view, record.sequence)
+                    faults.happened(now_us, event, host, block.certificate.view, record.sequence)
             case records.Submitted() | records.Final() | records.Refused():
                 self.answered(record)
             case records.TimerExpired():
-                director.happened(now_us, "timer-fired", host)
+                faults.happened(now_us, "timer-fired", host)
             case records.Persisted() if host.kind == "validator":
-                director.happened(now_us, "persisted", host)
+                faults.happened(now_us, "persisted", host)
             case records.Accused(evidence=evidence) if evidence is not None:
                 self.accused(now_us, evidence)
 
     # Status
 
     def running(self) -> list[Child]:
-        """The children that have been started and are not paused."""
+        """Returns the children that have been started and are not paused."""
         return [child for child in self.processes.children if child in self.processes.merge.sources]
 
     def standings(self) -> dict[NodeId, NodeStatus]:
-        """The latest reported status of each ledger node."""
+        """Returns the latest reported status of each node that keeps a ledger."""
         down = NodeStatus(up=False, view=0, active=False, executed=0)
         return {
             id_: msgspec.structs.replace(

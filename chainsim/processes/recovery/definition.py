@@ -1,4 +1,10 @@
-"""``chainsim deploy --recover``: defines a successor network in one public file."""
+"""``chainsim deploy --recover``: defines a new network after the old one has lost its quorum.
+
+The *successor* network starts from the latest state that the surviving validators' disks prove (the
+*salvage*). Its definition is one public file, ``successor.json``, which each institution then
+applies to its *folder* of keys and data. An institution that lost its folder supplies new public
+keys in a ``member.json``. The old chain is marked as *retired*, so that no survivor restarts it.
+"""
 
 from __future__ import annotations
 
@@ -58,11 +64,15 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     chain: str
     """The successor's chain id, in hexadecimal."""
     checkpoint: int
+    """The height of the old chain's checkpoint from which the state was rebuilt."""
     in_doubt: tuple[Doubt, ...]
+    """The later blocks that may have been committed, but could not be recovered."""
     notes: tuple[str, ...]
     began: datetime.datetime
+    """The moment from which block times count."""
     peers: dict[NodeId, Peer]
     scenario: str
+    """The text of the successor's ``scenario.toml``."""
     genesis: Genesis
     replies: tuple[tuple[bytes, bytes], ...]
     """The predecessor's reply table, which has the results of recent requests."""
@@ -85,7 +95,7 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
     folders = [Folder(path) for path in paths if not path.is_file()]
     if not folders:
         raise Unusable("--recover: name the folder of every surviving validator")
-    first, ids = folders[0], [*(it.id for it in folders), *(it.id for it in members)]
+    first, ids = folders[0], [folder.id for folder in folders] + [member.id for member in members]
     for folder in folders:
         require_same_network(folder, first)
     if twice := sorted({id_ for id_ in ids if ids.count(id_) > 1}):
@@ -95,15 +105,15 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
     with ExitStack() as stack:
         for folder in folders:
             stack.enter_context(stopped(folder))
-        salvage = Salvage(first.spec, {it.id: image_of(it) for it in folders})
+        salvage = Salvage(first.spec, {folder.id: image_of(folder) for folder in folders})
         if not salvage.has_disk:
             raise Unusable("none of these folders has a validator's data/ to recover from")
         peers, seated = _peers(salvage, folders, members)
-        party_keys = {it.id: it.party_key for it in members}
+        party_keys = {member.id: member.party_key for member in members}
         definition = define(
             salvage, first.scenario, first.settings.began, peers, seated, party_keys
         )
-        with signals_postponed():  # a retired chain needs its successor
+        with signals_postponed():  # Ctrl-C must not leave the chain retired without a successor
             out.mkdir(parents=True, exist_ok=True)
             for folder in folders:
                 retire(folder, definition)
@@ -115,14 +125,16 @@ def _peers(
     salvage: Salvage, folders: list[Folder], members: list[Member]
 ) -> tuple[dict[NodeId, Peer], list[NodeId]]:
     """Returns the successor network's ledger nodes, and the ids of its validators."""
-    places = {it.id: it.settings.listen for it in folders if it.settings.listen}
+    # Addresses by node. Later sources override earlier ones.
+    places = {folder.id: folder.settings.listen for folder in folders if folder.settings.listen}
     for folder in folders:
         places |= folder.members.addresses
         places |= {id_: str(place) for id_, place in folder.addresses.items()}
-    places |= {it.id: it.address for it in members if it.address}
-    committee, surviving = salvage.members, {it.id for it in folders}
+    places |= {member.id: member.address for member in members if member.address}
+    committee, surviving = salvage.members, {folder.id for folder in folders}
+    # The validators are the surviving members with their old keys, and those with new keys.
     keys = {id_: key for id_, key in committee.items() if id_ in surviving}
-    keys |= {it.id: it.node_key for it in members if it.address or it.id in committee}
+    keys |= {new.id: new.node_key for new in members if new.address or new.id in committee}
     seated = [id_ for id_ in {**committee, **keys} if id_ in keys]
     for folder in folders:  # observers stay observers
         if folder.id not in keys and folder.id in folder.peers:
@@ -167,7 +179,7 @@ def define(
     validators = tuple(Validator(**nodes[id_]) for id_ in seated)
     # Former validators stay in the scenario, whose genesis section may name them as parties.
     observers = tuple(Observer(**node) for id_, node in nodes.items() if id_ not in seated)
-    seats = tuple(Seat(id=it.id, public_key=peers[it.id].key, role=it.role) for it in validators)
+    seats = tuple(Seat(id=v.id, public_key=peers[v.id].key, role=v.role) for v in validators)
     genesis = successor_of(salvage.ledger.genesis, salvage.predecessor, seats, party_keys)
     if problems := genesis.problems():
         raise Unusable(f"the successor network is invalid: {'; '.join(problems)}")
@@ -180,12 +192,12 @@ def define(
         peers=peers,
         scenario=resolved_toml(replace(scenario, validators=validators, observers=observers)),
         genesis=genesis,
-        replies=tuple(sorted(salvage.ledger.trees[1].items())),
+        replies=tuple(sorted(salvage.ledger.trees[1].items())),  # trees are (state, replies)
     )
 
 
 def image_of(folder: Folder) -> dict[str, bytes]:
-    """The contents of the validator's data files in ``folder``, by name."""
+    """Returns the contents of the validator's data files in ``folder``, by name."""
     return Files(folder.path / DATA / folder.id, folder.id, {}).image()
 
 

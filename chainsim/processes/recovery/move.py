@@ -1,5 +1,9 @@
 """``chainsim deploy --apply`` and ``--replace``: an institution's own steps in a recovery.
 
+After a network has lost its quorum, a *successor* network continues from its last proven state.
+``apply`` moves an institution's *folder* of keys and data to that successor. ``new_member`` first
+makes a new folder for an institution that has lost its own.
+
 The keys stay where they are, and the old chain's files go into a subfolder. ``genesis.json`` is
 replaced last: until then the folder can't run, and an interrupted move can be repeated.
 """
@@ -48,12 +52,13 @@ from nodes.state_tree import StateTree
 from scenarios import loader
 from scenarios.tables.table import Name
 
-_HISTORY: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
+_CHAIN_FILES: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
 """Glob patterns of the files in a folder that belong to one chain."""
 
 
 def new_member(name: str, out: Path, place: str) -> Member:
-    """Creates ``out/name`` with new keys and a file of their public halves. Raises ``Unusable``."""
+    """Creates ``out/name`` with new keys and a file of the public keys. ``place`` is the
+    validator's new address, if any. Raises ``Unusable``."""
     try:
         msgspec.convert(name, Name)
     except msgspec.ValidationError:
@@ -74,7 +79,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
     replies = StateTree().update(definition.replies)
     if not last or genesis.hash.hex() != definition.chain or replies.root != last.reply_root:
         raise Unusable("the successor network's definition was changed: copy it again")
-    if not is_folder(path) and (path / MEMBER).is_file():
+    if not is_folder(path) and (path / MEMBER).is_file():  # made by ``new_member``: only keys
         member = read(path / MEMBER, Member)
         _check_keys(definition, member.id, [member.party_key], [member.node_key])
         install(definition, path, member.id)
@@ -82,6 +87,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
             f"The references of {member.id} were lost with its folder, because this network began "
             "under version 1 of the rules. Don't repeat an earlier call: it would pay again."
         )
+        # From version 2 of its rules on, the ledger itself stores references (idempotency keys).
         return [] if genesis.rules.envelope_fields else [warning]
     folder = Folder(path)
     if folder.spec.genesis.hash == genesis.hash:
@@ -93,11 +99,11 @@ def apply(definition: Definition, path: Path) -> list[str]:
     _check_keys(
         definition,
         folder.id,
-        [it.public_key for it in folder.signers(PARTY_KEY)],
-        [it.public_key for it in folder.signers(NODE_KEY)] if has_node else [],
+        [signer.public_key for signer in folder.signers(PARTY_KEY)],
+        [signer.public_key for signer in folder.signers(NODE_KEY)] if has_node else [],
     )
     with stopped(folder):
-        kept = folder.retirement.with_suffix("")
+        kept = folder.retirement.with_suffix("")  # the subfolder retired-CHAIN for the old files
         if not kept.exists():
             _check_blocks(definition, folder)
         retire(folder, definition)
@@ -106,7 +112,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
         for name in (SETTINGS, PEERS, SCENARIO, GENESIS, folder.retirement.name):
             if not (kept / name).exists():
                 replace_file(kept / name, (path / name).read_bytes())
-        for old in [found for pattern in _HISTORY for found in path.glob(pattern)]:
+        for old in [match for pattern in _CHAIN_FILES for match in path.glob(pattern)]:
             if not (kept / old.name).exists():
                 old.rename(kept / old.name)
         sync_path(kept)
@@ -115,7 +121,8 @@ def apply(definition: Definition, path: Path) -> list[str]:
 
 
 def _check_keys(definition: Definition, id_: str, party: list[bytes], node: list[bytes]) -> None:
-    registered = {it.id: it.public_key for it in definition.genesis.parties}
+    """Raises ``Unusable`` unless the successor's keys for ``id_`` are among those given."""
+    registered = {entry.id: entry.public_key for entry in definition.genesis.parties}
     peer = definition.peers.get(id_)
     if registered.get(id_) not in party or (peer is not None and peer.key not in node):
         raise Unusable(
@@ -128,12 +135,12 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
     """Rejects a successor definition that contradicts or omits blocks stored in ``folder``."""
     last = definition.genesis.predecessor
     assert last
-    own = Salvage(folder.spec, {folder.id: image_of(folder)})
-    if own.chain.height > last.height or (
-        own.chain.height == last.height and own.predecessor != last
+    proven = Salvage(folder.spec, {folder.id: image_of(folder)})
+    if proven.chain.height > last.height or (
+        proven.chain.height == last.height and proven.predecessor != last
     ):
         raise Unusable(
-            f"{folder.path} proves block {own.chain.height}, which the successor network lacks. "
+            f"{folder.path} proves block {proven.chain.height}, which the successor network lacks. "
             "Don't start it: repeat --recover with this folder among the survivors"
         )
 
@@ -149,7 +156,7 @@ def install(definition: Definition, path: Path, id_: str, metrics: Address | Non
     replace_file(path / PEERS, "\n".join(peers).encode())
     replace_file(path / SCENARIO, definition.scenario.encode())
     peer = definition.peers.get(id_)
-    if peer is not None:  # the keys have signed nothing for this chain
+    if peer is not None:  # an empty vote log is safe: the keys have signed nothing for this chain
         Files(path / DATA / id_, id_, formats(declaration_of(protocol))).format()
         sync_path(path / DATA)
     replace_file(path / GENESIS, msgspec.json.format(msgspec.json.encode(definition.genesis)))

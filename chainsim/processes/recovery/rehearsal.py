@@ -1,4 +1,8 @@
-"""Rehearses a recovery: repeats a simulated run, and builds a successor from its disks."""
+"""Lets operators practise a recovery on a simulated disaster, without a deployed network.
+
+It repeats a stored simulated run to get the validators' disks, and recovers the latest state that
+they prove. From that state it writes a *successor*: a real network that is ready to start.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +32,17 @@ from scenarios.schema import Scenario
 def rehearse(
     scenario: Scenario, run: Path, out: Path, hosts: Sequence[str], port: int
 ) -> Definition:
-    """Writes the definition and all folders of a simulated run's successor network. Validators that
-    are down at the end count as destroyed. All keys are new, because a seed isn't secret."""
+    """Writes to ``out`` the successor's definition, and a folder of keys for each institution.
+
+    ``run`` is the output folder of the simulated run. Validators that are down at its end count as
+    destroyed. All keys are new, because simulated keys derive from a seed, which isn't secret."""
     successor, recorded = deployable(scenario), recorded_of(run)
     if recorded is None or recorded.real:
         raise Unusable(
             f"{run} is not a complete simulated run: name the surviving validators' folders"
         )
     require_empty(out)
+    # The repetition must have the same settings as the stored run, or its digest would differ.
     simulation = build(scenario, Recorder(), further=recorded.further, baseline="unread")
     if simulation.run().digest != recorded.digest:
         raise Unusable(f"{run} can't be repeated exactly: run its scenario again")
@@ -44,23 +51,23 @@ def rehearse(
     if not salvage.has_disk:
         raise Unusable(f"no validator survives in {run}, so no block can be recovered")
     salvage.notes.append(f"The survivors are {', '.join(disks)}. All keys are new.")
-    seated = list(salvage.members)
-    if len(seated) < FEWEST:
+    validators = list(salvage.members)
+    if len(validators) < FEWEST:
         raise Unusable(
-            f"{run} has {len(seated)} validators, but a successor network needs {FEWEST}"
+            f"{run} has {len(validators)} validators, but a successor network needs {FEWEST}"
         )
-    sites = sites_of(seated, hosts, port)
+    sites = sites_of(validators, hosts, port)
     party_keys, peers = {}, {}
     with signals_postponed():  # a second attempt would refuse a half-written folder
-        for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values(PARTY))]):
+        for name in dict.fromkeys([*validators, *(p.id for p in salvage.ledger.values(PARTY))]):
             (out / name).mkdir(mode=0o700, parents=True)
             party_keys[name] = generate(out / name / PARTY_KEY)
             if name in sites:
                 peers[name] = Peer(generate(out / name / NODE_KEY), str(sites[name].peers))
-        # Block time goes on from the end of the run.
+        # Backdate the network's start, so that block times continue from the last recovered block.
         began_s = (wall_clock.calendar_us() - salvage.chain.tip_time_us) // 10**6
         began = datetime.datetime.fromtimestamp(began_s, datetime.UTC)
-        definition = define(salvage, successor, began, peers, seated, party_keys)
+        definition = define(salvage, successor, began, peers, validators, party_keys)
         for name in party_keys:
             install(definition, out / name, name, sites[name].metrics if name in sites else None)
         replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))

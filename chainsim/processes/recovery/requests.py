@@ -1,4 +1,10 @@
-"""After a recovery, updates a party's record of its requests to match the successor network."""
+"""After a recovery, tells a party what became of its unfinished requests, and records that.
+
+In a recovery, a *successor* network replaces a chain that lost its quorum, and the last blocks may
+be lost. The successor inherits the old chain's *reply table*, which has the results of each party's
+most recent requests. This module compares it with the party's own record of its requests
+(``Intents``).
+"""
 
 from __future__ import annotations
 
@@ -19,35 +25,37 @@ from scenarios.values.client_ids import client_id
 
 
 def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:
-    """After a recovery, records and describes the outcome of each request that had no result or
-    whose block was lost. The reference of a request without effect can be used again."""
+    """Records the outcome of each request that had no result or whose block was lost, and returns a
+    sentence for each. The reference (idempotency key) of a request without effect is freed."""
     genesis, intents = definition.genesis, Intents(folder.path)
     assert genesis.predecessor
     chain = genesis.predecessor.chain.hex()
     _adopt_last_request(folder, intents, chain)
     table = ReplyTable(genesis.policies.request_window)
     table.install(replies)
-    window = first_state(genesis).values.get((NUMBERS, folder.id)) or folder.id
+    # The reply table keeps the party's results under its id, unless the state names another key.
+    table_key = first_state(genesis).values.get((NUMBERS, folder.id)) or folder.id
     answers = []
     intents.void_lost(genesis.predecessor)
     for ticket, before in list(intents.results.items()):
         intent, number = intents.by_ticket[ticket], before.number
         if intent.chain != chain or number is None or before.code:
             continue
+        # ``void_lost`` writes details like "...: it got OK in block 9, which is LOST".
         if before.is_left_out and (lost := before.detail.partition(": it ")[2]):
-            result, what = before, f"{lost}. Submit it again"
-        elif outcome := outcome_of(table.cached(window, number) or b""):
+            result, fate = before, f"{lost}. Submit it again"
+        elif outcome := outcome_of(table.cached(table_key, number) or b""):
             result = final_result(intent, number, outcome)
-            what = f"is final with {result.code} in block {result.height} of the retired chain"
-        elif table.has_passed(window, number):
+            fate = f"is final with {result.code} in block {result.height} of the retired chain"
+        elif table.has_passed(table_key, number):
             result = Result(number=number, detail=before.detail or FORGOTTEN)
-            what = "is too old to look up, and may have taken effect"
+            fate = "is too old to look up, and may have taken effect"
         else:
             result = Result(number=number, detail=LEFT_OUT)
-            what = "has no effect on the successor. Submit it again"
+            fate = "has no effect on the successor. Submit it again"
         intents.update(ticket, result)
         reference = f" (reference {intent.reference})" if intent.reference else ""
-        answers.append(f"Request {number} of {folder.id}{reference} {what}.")
+        answers.append(f"Request {number} of {folder.id}{reference} {fate}.")
     intents.sync()
     return answers
 

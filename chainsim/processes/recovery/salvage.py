@@ -1,5 +1,9 @@
-"""Finds the latest state that surviving disks prove: the highest stable checkpoint, plus every
-later block with a commit certificate. Signatures are verified from the genesis committee on."""
+"""Recovers the ledger from the surviving validators' disks, after a network has lost its quorum.
+
+The result is the latest state that the disks prove: the highest stable checkpoint, plus every later
+block with a commit certificate. Signatures are verified from the genesis committee on. A
+*successor* network then starts from this state, and the old chain is its *predecessor*.
+"""
 
 from __future__ import annotations
 
@@ -68,6 +72,7 @@ class Salvage:
         self._verify_checkpoints()
         self._install_checkpoint()
         self.checkpoint: Final = self.chain.height
+        """The height of the checkpoint after which blocks were executed again."""
         self._execute_blocks()
         if (final := max(self.hashes, default=0)) > self.chain.height:
             self.notes.append(
@@ -78,8 +83,8 @@ class Salvage:
     @property
     def members(self) -> dict[NodeId, bytes]:
         """The public keys of the chain's latest validator set, even if it is not yet in force."""
-        now = self.ledger.configuration
-        return {it.id: it.public_key for it in (now.scheduled or now).members}
+        current = self.ledger.configuration
+        return {seat.id: seat.public_key for seat in (current.scheduled or current).members}
 
     @property
     def predecessor(self) -> Predecessor:
@@ -90,20 +95,22 @@ class Salvage:
             block=self.chain.tip_hash,
             time_us=self.chain.tip_time_us,
             reply_root=self.ledger.reply_root,
-            entries=tuple(sorted(self.ledger.trees[0].items())),
+            entries=tuple(sorted(self.ledger.trees[0].items())),  # trees are (state, replies)
         )
 
     def _read(self, id_: NodeId, image: Mapping[str, bytes]) -> durable.Found:
-        # The intact part of a damaged vote log is evidence too: nobody votes from it again.
+        # ``binds`` would reject a damaged vote log as a whole. Here its intact part is safe to use,
+        # because no validator will vote from it again.
         formats = durable.formats(self._spec.declared)
-        found = durable.find(image, id_, {a: replace(f, binds=False) for a, f in formats.items()})
-        if found.forgotten:
+        disk = durable.find(image, id_, {a: replace(f, binds=False) for a, f in formats.items()})
+        if disk.forgotten:
             self.notes.append(f"{id_} has no readable data, so it contributes no blocks.")
-        elif any(reading.damage for reading in found.files.values()):
+        elif any(reading.damage for reading in disk.files.values()):
             self.notes.append(f"The data of {id_} is damaged; only the part before that is used.")
-        return found
+        return disk
 
     def _prove(self, height: int, block_hash: Digest, id_: NodeId) -> None:
+        """Notes that the disk of ``id_`` proves a block. Raises ``Unusable`` on a conflict."""
         known, other = self.hashes.setdefault(height, (block_hash, id_))
         if known != block_hash:
             raise Unusable(
@@ -113,8 +120,9 @@ class Salvage:
             )
 
     def _verify_checkpoints(self) -> None:
-        found = [(it, id_) for id_, disk in self._disks.items() for it in _checkpoints(disk)]
-        for certified, id_ in sorted(found, key=lambda pair: pair[0].sequence):
+        states = [(state, id_) for id_, disk in self._disks.items() for state in _checkpoints(disk)]
+        # In order of height, because a checkpoint can introduce the committee that signs the next.
+        for certified, id_ in sorted(states, key=lambda pair: pair[0].sequence):
             if self._committees.is_valid(certified):
                 self._prove(certified.sequence, certified.state.header_hash, id_)
                 self._committees.learn(certified)
@@ -136,6 +144,7 @@ class Salvage:
             self.chain.start_at(best.header, [])
 
     def _execute_blocks(self) -> None:
+        """Executes the certified blocks up to the first gap, and notes all their hashes."""
         by_height: defaultdict[int, list[tuple[NodeId, Block]]] = defaultdict(list)
         for id_, disk in self._disks.items():
             for record in disk.blocks:
@@ -145,8 +154,8 @@ class Salvage:
             is_next = height == self.chain.height + 1
             committee = self._committees.at(height)
             if is_next:
-                now = self.ledger.configuration
-                committee = committee.successor(now.epoch, now.members)
+                current = self.ledger.configuration
+                committee = committee.successor(current.epoch, current.members)
             proven = [(id_, block) for id_, block in copies if self._is_decided(block, committee)]
             for id_, block in proven:
                 self._prove(height, block.header.hash, id_)
@@ -158,11 +167,10 @@ class Salvage:
     def _is_decided(self, block: Block, committee: Committee) -> bool:
         spec, certificate = self._spec, block.certificate
         authentic = partial(signed_by_member, spec.genesis.hash, committee, spec.verifier.verify)
-        is_its = (certificate.sequence, certificate.digest) == (
-            block.header.height,
-            block.batch.digest,
-        )
-        return is_its and commit_certificate_is_valid(certificate, committee, authentic)
+        certified = certificate.sequence, certificate.digest
+        if certified != (block.header.height, block.batch.digest):
+            return False
+        return commit_certificate_is_valid(certificate, committee, authentic)
 
     def _execute(self, id_: NodeId, block: Block) -> None:
         height = block.header.height
@@ -185,7 +193,8 @@ class Salvage:
         self.chain.append(block)
 
     def in_doubt(self) -> tuple[Doubt, ...]:
-        """The unrecovered later blocks that a surviving validator had prepared or accepted."""
+        """Lists the unrecovered later blocks that a survivor had prepared or
+        accepted."""
         batches: dict[tuple[int, Digest], Batch | None] = {}
         prepared: set[tuple[int, Digest]] = set()
         for record in (record for disk in self._disks.values() for record in disk.log):
@@ -197,9 +206,11 @@ class Salvage:
             votes = getattr(getattr(record, "certificate", record), "prepares", ())
             prepared.update((vote.sequence, vote.digest) for vote in votes)
         return tuple(
-            Doubt(place[0], place in prepared, _transactions(batches.get(place)))
-            for place in sorted({*batches, *prepared})
-            if place[0] > self.chain.height
+            Doubt(
+                height, (height, digest) in prepared, _transactions(batches.get((height, digest)))
+            )
+            for height, digest in sorted({*batches, *prepared})
+            if height > self.chain.height
         )
 
 
@@ -215,6 +226,6 @@ def _transactions(batch: Batch | None) -> tuple[Transaction, ...] | None:
     if batch is None:
         return None
     return tuple(
-        Transaction(it.sender, it.number, msgspec.json.encode(decode(it.operation)).decode())
-        for it in batch.requests
+        Transaction(sent.sender, sent.number, msgspec.json.encode(decode(sent.operation)).decode())
+        for sent in batch.requests
     )

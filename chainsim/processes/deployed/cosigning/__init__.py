@@ -1,1 +1,4 @@
-"""Co-signing through request files, without moving a private key."""
+"""Lets several institutions sign one transaction without sharing their private keys.
+
+The sender writes the transaction to a *request file*, and each co-signer adds a signature to it.
+"""

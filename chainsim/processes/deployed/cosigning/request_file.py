@@ -1,7 +1,9 @@
-"""Request files: a transaction that its co-signers inspect and sign in their own folders.
+"""Request files, with which several parties sign one transaction without sharing private keys.
 
-The file holds the encoded transaction and the approvals so far (see the ledger's ``approvals``). It
-has no description, and every field is covered by each signature.
+The sender writes the file with ``chainsim submit --request``. Each co-signer inspects it, and signs
+with the key in its own *folder* (an institution's directory of keys and settings). Then the sender
+submits it. The file holds the encoded transaction and the *approvals* (co-signatures) so far. It
+has no free-text description that could mislead, and each signature covers the whole request.
 
 Under version 1 of the ledger's rules, only RULES_UPGRADE can be signed in this way.
 """
@@ -38,6 +40,8 @@ MAX_FILE_BYTES: Final = 1 << 20
 
 
 class _Stored(msgspec.Struct, forbid_unknown_fields=True):
+    """The JSON content of a request file. ``chain`` is the hash of the network's genesis."""
+
     format: Literal[1]
     chain: bytes
     sender: Name
@@ -54,6 +58,7 @@ class RequestFile:
         self.path: Final = path
         self.sender: Final = sender
         self.terms: Final = replace(transaction.approvals, signatures=())
+        """The request's nonce and deadline, without any signature."""
         self.transaction: Final = Transaction(
             transaction.body, transaction.expiry_height, transaction.units, approvals=self.terms
         )
@@ -73,6 +78,7 @@ class RequestFile:
         now_us = max(0, wall_clock.calendar_us() - folder.began_us)
         terms = Approvals(now_us.to_bytes(16), now_us + VALID_US)
         request = cls(folder, path, folder.id, replace(transaction, approvals=terms))
+        # A KEY_ROTATE must be co-signed with the new key, which the sender itself holds.
         if isinstance(transaction.body, KeyRotate) and (folder.path / NEXT_KEY).exists():
             request.sign()
         else:
@@ -92,11 +98,11 @@ class RequestFile:
             request = request or copy
             if copy.digest != request.digest:
                 raise Unusable(f"{request.path} and {path} are different requests")
-            for each in stored.signatures:
-                if folder.spec.verifier.verify(each.public_key, request.digest, each.signature):
-                    request.valid[each.party] = each
+            for signed in stored.signatures:
+                if folder.spec.verifier.verify(signed.public_key, request.digest, signed.signature):
+                    request.valid[signed.party] = signed
                 else:
-                    request.invalid[each.party] = path
+                    request.invalid[signed.party] = path
         assert request is not None, "there is at least one path"
         for party in request.valid:
             request.invalid.pop(party, None)
@@ -108,12 +114,12 @@ class RequestFile:
         return signers_needed.missing(self.folder, self.sender, self.transaction, self.valid)
 
     def text(self) -> str:
-        """The request in plain words, with the state of its signatures."""
+        """Describes the request and the state of its signatures, for the person who signs."""
         genesis = self.folder.spec.genesis
         keys = {party.id: party.public_key for party in genesis.parties}
         signed = [
-            printable(id_) + ("" if keys.get(id_) == each.public_key else " (key not in genesis)")
-            for id_, each in self.valid.items()
+            printable(id_) + ("" if keys.get(id_) == entry.public_key else " (key not in genesis)")
+            for id_, entry in self.valid.items()
         ]
         rows = [
             ("request", self.digest[:8].hex()),
@@ -151,7 +157,7 @@ class RequestFile:
         self._save()
 
     def operation(self) -> bytes:
-        """The transaction with its co-signatures; raises ``Unusable`` if it isn't ready to send."""
+        """Encodes the transaction with its co-signatures. Raises ``Unusable`` if it isn't ready."""
         if self.sender != self.folder.id:
             raise Unusable(f"{self.path} must be sent from the folder of {printable(self.sender)}")
         self._check_time()
@@ -160,10 +166,10 @@ class RequestFile:
             "changed after signing"
             for party, path in self.invalid.items()
         ]
-        problems += [f"missing signature: {each}" for each in self.missing]
+        problems += [f"missing signature: {signer}" for signer in self.missing]
         if problems:
             raise Unusable(f"nothing was sent: {'; '.join(problems)}")
-        signatures = tuple(each for _, each in sorted(self.valid.items()))
+        signatures = tuple(approval for _, approval in sorted(self.valid.items()))
         approvals = replace(self.terms, signatures=signatures)
         operation = replace(self.transaction, approvals=approvals).encode()
         if len(operation) > MAX_OPERATION_BYTES or len(signatures) > MAX_COSIGNATURES:

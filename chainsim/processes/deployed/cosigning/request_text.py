@@ -1,4 +1,9 @@
-"""Describes a transaction to the person who signs it, from the decoded bytes alone."""
+"""Describes a transaction, field by field, to a person who is asked to co-sign it.
+
+The text comes from the decoded transaction and the signer's own copy of the genesis, so the sender
+can't supply a misleading description. A *series* is an issued asset, such as a bond or a gold
+token. *Minor units* are an asset's smallest units, such as cents.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ AMOUNTS: Final = frozenset(
 
 
 def describe(folder: Folder, transaction: Transaction) -> list[tuple[str, str]]:
-    """(label, text) for the type and for each field that has a value, including defaults."""
+    """Returns (label, text) rows for the type and each field with a value, including defaults."""
     body = transaction.body
     rows = [("transaction", f"{transaction.type}: {(body.__doc__ or '').splitlines()[0]}")]
     rows += [(f"  {name}", text) for name, text in _rows(folder, transaction, "", body)]
@@ -33,7 +38,7 @@ def describe(folder: Folder, transaction: Transaction) -> list[tuple[str, str]]:
 
 
 def block_time(folder: Folder, time_us: int) -> str:
-    """A block time as a date and time in UTC."""
+    """Formats a block time, which counts from the deployment, as a date and time in UTC."""
     try:
         time = folder.settings.began + datetime.timedelta(microseconds=time_us)
         return f"{time.astimezone(datetime.UTC):%Y-%m-%d %H:%M:%S} UTC"
@@ -49,6 +54,8 @@ def printable(text: str) -> str:
 def _rows(
     folder: Folder, transaction: Transaction, path: str, value: Any
 ) -> Iterator[tuple[str, str]]:
+    """Yields the (label, text) rows of the field at the dotted ``path``, and of its parts."""
+    # A suffix gives the unit: ``_e4`` is a number times 10,000, and ``_us`` a time in microseconds.
     label = path.removesuffix("_e4").removesuffix("_us")
     if isinstance(value, Money):
         yield label, _quantity(folder, value.amount, value.asset)
@@ -60,7 +67,7 @@ def _rows(
             yield from _rows(folder, transaction, f"{label}[{index}]{path[len(label) :]}", item)
     elif isinstance(value, bool):
         yield label, "yes" if value else "no"
-    elif value is None and path in LIMITS:
+    elif value is None and path in LIMITS:  # None removes a limit on who may hold the series
         yield label, "lifted"
     elif value == 0 and path.startswith("rules.") and path.removeprefix("rules.") not in LIMITS:
         yield label, "no limit"
@@ -77,17 +84,18 @@ def _rows(
 
 
 def _unit(folder: Folder, transaction: Transaction) -> str:
-    """The currency or series of those amounts in a transaction that state no unit."""
+    """Returns the currency or series of the transaction's amounts that state no unit."""
     body = transaction.body
     if isinstance(body, SeriesDefine):
         return body.id if body.metal else body.currency
     series = getattr(body, "series", "") or getattr(body, "scope", "")
-    if any(each.id == series for each in folder.spec.genesis.series):
+    if any(known.id == series for known in folder.spec.genesis.series):
         return series
     return next(iter(transaction.units or ()), series or "the series")
 
 
 def _quantity(folder: Folder, minor: int, asset: str) -> str:
+    """Formats ``minor`` units of an asset. For an unknown asset, it shows both likely meanings."""
     units = genesis_units(folder.spec.genesis)
     if units.knows(asset):
         return units.text(minor, asset)

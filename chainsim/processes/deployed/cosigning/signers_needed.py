@@ -1,8 +1,9 @@
-"""Names the co-signatures that a transaction lacks, from ``roles.csv`` and a folder's files.
+"""Works out who still has to co-sign a transaction, so that the sender learns it before sending.
 
-A folder has only the genesis and the newest validator set. If a requirement depends on more, such
-as the role of a party that was registered later or an upgrade of the rules, it is left to the
-ledger to check.
+The ledger's table ``roles.csv`` names the co-signers for each type of transaction and role of
+sender. A *folder*, an institution's directory of keys and settings, has only the genesis and the
+newest validator set. If a requirement depends on more, such as the role of a party that was
+registered later or an upgrade of the rules, it is left to the ledger to check.
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ from nodes.ledger.transactions import CashBurn, PartyRegister, Transaction, Vali
 def missing(
     folder: Folder, sender: str, transaction: Transaction, signed: Collection[str]
 ) -> list[str]:
-    """One description for each requirement that the co-signers in ``signed`` don't meet."""
-    found = (
-        _by_rule(folder, sender, transaction, signed),
+    """Describes each required co-signature that the parties in ``signed`` don't provide."""
+    descriptions = (
+        _missing_by_role(folder, sender, transaction, signed),
         _unconfirmed_validator(folder, transaction, signed),
     )
-    return [each for each in found if each]
+    return [text for text in descriptions if text]
 
 
 def check_new_validator(folder: Folder, operation: bytes, cosigners: Sequence[Folder]) -> None:
@@ -36,7 +37,7 @@ def check_new_validator(folder: Folder, operation: bytes, cosigners: Sequence[Fo
         return
     for cosigner in cosigners:
         check_node_key(cosigner, transaction)
-    signed = [*(each.id for each in cosigners), *transaction.approvers]
+    signed = [*(cosigner.id for cosigner in cosigners), *transaction.approvers]
     if lacking := _unconfirmed_validator(folder, transaction, signed):
         raise Unusable(f"nothing was sent: adding a validator must be signed by {lacking}")
 
@@ -46,8 +47,8 @@ def check_node_key(signer: Folder, transaction: Transaction) -> None:
     body = transaction.body
     if not isinstance(body, ValidatorUpdate) or body.validator != signer.id or not body.public_key:
         return
-    held = signer.signers(NODE_KEY) if signer.id in signer.spec.directory else ()
-    if all(each.public_key != body.public_key for each in held):
+    node_keys = signer.signers(NODE_KEY) if signer.id in signer.spec.directory else ()
+    if all(key.public_key != body.public_key for key in node_keys):
         raise Unusable(
             f"{signer.path} has no node with this public_key, so {signer.id} could never vote"
         )
@@ -68,12 +69,17 @@ def _unconfirmed_validator(
     )
 
 
-def _by_rule(folder: Folder, sender: str, transaction: Transaction, signed: Collection[str]) -> str:
+def _missing_by_role(
+    folder: Folder, sender: str, transaction: Transaction, signed: Collection[str]
+) -> str:
+    """Describes the co-signer that ``roles.csv`` demands and ``signed`` lacks; empty if none."""
     genesis, body = folder.spec.genesis, transaction.body
     roles: dict[str, str] = {party.id: party.role for party in genesis.parties}
     row = row_for(transaction.type, roles.get(sender, ""))
-    rules = {each.co_signers for each in ROWS if each.transaction == transaction.type}
-    rule = row.co_signers if row else rules.pop() if len(rules) == 1 else ""
+    rules = {entry.co_signers for entry in ROWS if entry.transaction == transaction.type}
+    # Without a row for the sender's role, a rule is known only if all rows of this type agree.
+    common_rule = rules.pop() if len(rules) == 1 else ""
+    rule = row.co_signers if row else common_rule
     is_joint = isinstance(body, PartyRegister) and is_admitted_jointly(genesis, body.role)
     if is_joint and RuleSet(genesis.rules_version).joint_admission:
         rule = "another of the three"
@@ -91,6 +97,8 @@ def _by_rule(folder: Folder, sender: str, transaction: Transaction, signed: Coll
             others = [id_ for id_ in members if id_ not in (sender, *signed)]
             lacking = quorum_size(len(members)) - (len(members) - len(others))
             return f"{lacking} of {', '.join(others)}" if lacking > 0 else ""
+    # Any other rule names a role, or "the three" authorities: finance ministry, central bank and
+    # licensor. A signer that the genesis doesn't know may have that role, so it is accepted.
     wanted = set(AUTHORITIES) - {roles.get(sender)} if rule == "another of the three" else {rule}
     if any(id_ not in roles or roles[id_] in wanted for id_ in signed):
         return ""
