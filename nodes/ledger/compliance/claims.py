@@ -43,7 +43,10 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
     NOUN = RESTRAINT = None
 
     subject: Name
+    """The party that the claim is about."""
     topic: Name
+    """What the claim states, such as ``identity``, ``accredited`` or ``approval``. The policy
+    ``claim_topics`` must trust the sender for this topic."""
     scope: Name = ""
     """For the topic ``approval``, which permits one transfer: the series to be transferred."""
     amount: Amount | None = None
@@ -92,8 +95,12 @@ class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
     EVENT = "revoked credential"
 
     subject: Name
+    """The party that the claim is about."""
     topic: Name
+    """The claim's topic. Revoking ``identity`` also ends the verification that the sender gave by
+    registering the party."""
     scope: Name = ""
+    """The claim's scope: for an approval, its series."""
 
 
 def revoke(ctx: TxContext, body: ClaimRevoke) -> None:

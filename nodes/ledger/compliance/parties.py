@@ -61,9 +61,13 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
     role: Role
     public_key: PublicKey
     lei: Text = ""
+    """The Legal Entity Identifier. It must be valid, and no other party may have it."""
     name: Text = ""
     country: Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$")] = "PK"
+    """The ISO 3166 code of the party's residence, which a series' rules and taxes refer to."""
     verified: bool = True
+    """Whether the sender vouches for the party's identity. If not, the party can't send or receive
+    assets until it has an ``identity`` claim (CLAIM_ADD)."""
 
 
 def register(ctx: TxContext, body: PartyRegister) -> None:
@@ -155,6 +159,7 @@ class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
 
     party: Name
     public_key: PublicKey
+    """The party's new key."""
 
 
 def recover_key(ctx: TxContext, body: KeyRecover) -> None:
@@ -251,6 +256,7 @@ class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
     id: NewName
     """From rules version 9: the id of the owner or of the sender, a ``/``, and any name."""
     owner: Name
+    """The party that owns the account: the sender, or its customer."""
 
 
 def open_account(ctx: TxContext, body: AccountOpen) -> None:

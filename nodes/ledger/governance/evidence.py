@@ -37,6 +37,8 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
     misbehaviour: Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
     """Encoded ``consensus.misbehaviour.Misbehaviour``."""
     propose_removal: bool = False
+    """Whether the sender proposes to remove the culprit. The ledger only records the proposal; the
+    removal needs a VALIDATOR_UPDATE."""
 
 
 def submit(ctx: TxContext, body: Evidence) -> None:

@@ -72,6 +72,7 @@ class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
     RESTRAINT = None
 
     change: Literal["add", "remove", "rotate"]
+    """``rotate`` gives the validator a new key."""
     validator: Name
     public_key: PublicKey | None = None
     """The new voting key, for ``add`` and ``rotate``."""

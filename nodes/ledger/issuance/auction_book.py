@@ -53,8 +53,11 @@ class BidTerms(Body, frozen=True, kw_only=True):
     reference: Index
     """The dealer's own bid number; (dealer, reference) identifies the bid."""
     amount: Amount
+    """The face value that the bid asks for."""
     cash_account: Name
+    """The account that pays for the allotment."""
     securities_account: Name
+    """The account that receives the allotment."""
     price_e4: Price | None = None
     """The price without accrued interest, per 100 of face value, 10^-4."""
     rate_e4: Quote | None = None

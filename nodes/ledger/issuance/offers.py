@@ -87,6 +87,8 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """The first day on which orders can settle. Orders must arrive before this day, unless the
     offer is direct."""
     buyback: bool = False
+    """Whether the issuer buys the series back. Orders are then sent with TENDER instead of
+    SUBSCRIBE."""
     exchanges: Annotated[tuple[Name, ...], msgspec.Meta(max_length=64)] = ()
     """The exchanges or banks through which orders may come; empty: no restriction."""
     minimum: Money | msgspec.UnsetType = msgspec.UNSET
@@ -198,7 +200,9 @@ class _Order(Body, frozen=True, kw_only=True):
     amount: Money
     """The series and the face value."""
     cash_account: Name
+    """The account that pays or, in a buy-back, is paid."""
     securities_account: Name
+    """The account that receives the securities or, in a buy-back, delivers them."""
 
 
 class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):

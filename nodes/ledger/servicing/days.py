@@ -85,6 +85,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     NOUN = RESTRAINT = None
 
     date: datetime.date
+    """The current business day."""
     rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
     currency: NewName | msgspec.UnsetType = msgspec.UNSET
     """Left out: the home currency."""

@@ -85,7 +85,9 @@ class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
     NOUN = RESTRAINT = None
 
     cash_account: Name
+    """The account that receives the loan."""
     securities_account: Name
+    """The account whose securities are pledged."""
     series: Name
     face: Amount | None = None
     """The face value to pledge; None: all that is free, except ``keep``."""
@@ -133,7 +135,9 @@ class CreditRepay(Body, frozen=True, kw_only=True, tag="CREDIT_REPAY"):
     NOUN = RESTRAINT = None
 
     cash_account: Name
+    """The account that pays."""
     currency: Name
+    """The currency of the debt; a bank has one debt in each."""
     amount: Money | None = None
     """The cash to repay; None: as much of the debt as the free cash allows."""
     first: Annotated[tuple[Release, ...], msgspec.Meta(max_length=MAX_RELEASES)] = ()

@@ -49,6 +49,7 @@ class PaymentQueue(OneLeg, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     deadline_us: TimeUs | None = None
     """Last block time at which the payment can settle; None: it waits until it is cancelled."""
     travel_hash: Digest | None = None
+    """The salted SHA-256 hash of the payer's and payee's details, as in TRANSFER."""
     urgent: bool | msgspec.UnsetType = msgspec.UNSET
     """Whether the payment goes before the ordinary ones that wait to be paid from ``source``."""
 
