@@ -131,7 +131,7 @@ def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
             f"only to the one digest that it accepted there"
         )
 
-    judged.__doc__ = f"A {last}, and a {earlier} of another digest at the same place."
+    judged.__doc__ = f"A validator's {last} and its {earlier} for one slot name different digests."
     return judged
 
 

@@ -1,8 +1,8 @@
-"""The fault ``byzantine``: validators that deviate from the protocol.
+"""Validators deviate from the protocol.
 
-This module has the fault's fields and their validation. The *behaviours*, such as ``censor``, are
-implemented in ``nodes.byzantine``. A *coalition* is a group of Byzantine validators that share
-their keys, and *twins* are two copies of one validator.
+This module has the fields of the fault ``byzantine``, and their validation. The *behaviours*, such
+as ``censor``, are implemented in ``nodes.byzantine``. A *coalition* is a group of Byzantine
+validators that share their keys, and *twins* are two copies of one validator.
 """
 
 from __future__ import annotations
@@ -57,7 +57,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """The probability of acting, or of one of two wrong times (bad-block-time)."""
     clients: tuple[PartyId, ...] = ()
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
-    attacked by another behaviour. Left out: the first client that sends one, none, all."""
+    attacked by another behaviour. Without this field and ``transactions``, censor picks the first
+    client that sends a request, reorder-transactions puts none first, and the others attack all."""
     transactions: tuple[str, ...] = ()
     """Transaction types that are affected for every party, in addition to all of ``clients``. For
     veto, spend-twice and fake-payment, a transaction must match both lists instead. Left out: veto

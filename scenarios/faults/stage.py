@@ -1,7 +1,8 @@
-"""The fault ``stage``: links are cut at a protocol event, such as an election, not at a time.
+"""Links are cut at a protocol event, such as an election, not at a fixed time.
 
-A series of stages scripts an exact interleaving. For example: isolate v0 until a new leader is
-elected (the *cue*), let each validator take two more steps, and then begin the next stage.
+A series of ``stage`` faults scripts an exact interleaving. For example: isolate v0 until a new
+leader is elected (the *cue*), let each validator take two more steps, and then begin the next
+stage.
 """
 
 from __future__ import annotations

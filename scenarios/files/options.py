@@ -61,14 +61,16 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """The order of day, month and year in dates like 3/4/2021 and 210403. A date such as 15/03/27
     always needs it; 27 means 2027."""
     rounding: Literal["half-even", "half-up", "down"] | None = None
-    """The rounding of amounts with more decimals than their asset. Left out: they are refused."""
+    """The rounding of amounts with more decimals than their asset. Without this option, such
+    amounts are refused."""
     measured: Literal["one-way", "round-trip"] | None = None
     """Whether latencies are one-way or round-trip, if the header doesn't say."""
     timezone: str | None = None
     """The market's time zone, like ``"Europe/Berlin"`` or ``"+05:00"``. In a log, times in another
-    zone are converted, and those without a zone are local; left out, all times must be in one zone,
-    and are taken as written. In iCalendar, whole days from midnight UTC keep their dates; left out,
-    each event's own zone counts, and events in UTC use the calendar's zone."""
+    zone are converted, and those without a zone are local; without this option, all times must be
+    in one zone, and are taken as written. In iCalendar, whole days from midnight UTC keep their
+    dates; without this option, each event's own zone counts, and events in UTC use the calendar's
+    zone."""
     closed: tuple[str, ...] = ()
     """For iCalendar: events with one of these phrases in their title, description or categories
     close the market."""
@@ -116,15 +118,16 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     skip: tuple[int | str, ...] = ()
     """The lines to leave out, such as further tables: numbers or ranges, like ``[14, "23-80"]``."""
     unreadable: Literal["skip"] | None = None
-    """Leaves out and counts the rows with a bad or blank cell, but not ambiguous ones. Left out:
-    they are refused."""
+    """Skips and counts the rows with a bad or blank cell, but not ambiguous ones. Without this
+    option, such rows are refused."""
     header: tuple[str, ...] = ()
     """For a file without a header: the names of its columns, in order. For a square table of
     latencies, these are the cities."""
     implied_decimals: Annotated[int, msgspec.Meta(ge=0, le=36)] = 0
     """Divides every amount by this power of ten, such as 18 for the raw balances of many tokens."""
     repeated: Literal["median"] | None = None
-    """For latencies: how to combine the measurements of one pair. Left out: they are refused."""
+    """For latencies: how to combine the measurements of one pair. Without this option, a second
+    measurement is refused."""
     row_order: Literal["as-columns"] | None = None
     """For a matrix whose rows have no names: confirms that they are in the order of its columns."""
     meanings: dict[str, str] = {}

@@ -24,10 +24,21 @@ PLAIN = {
     inspect.StructType: "table",
 }
 """The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
+FIELD_COLUMNS = ("field", "type", "default", "meaning")
 UNIT_WORDS = {"share-limit": "percent or `none`", "signed-duration": "signed duration"}
 """The page's words for the units whose names are internal."""
 LATEST_DEFAULT = re.compile(r" From schema 6, the default is `(.+)`\.$")
 """Matches the end of the description of a field whose struct keeps the default of older schemas."""
+STATED_DEFAULT = re.compile(r" (?:Left out|Default): (.+?)\.(?= |$)")
+"""Matches the sentence that gives the default of a field whose struct has None in its place."""
+MAX_DEFAULT = 45
+"""The length of the longest stated default that fits into the column ``default``."""
+SEE_MEANING = "see meaning"
+OLDER_RELEASES = re.compile(r" Up to release ([0-9.]+), it is (.+)\.$")
+"""Matches the end of the description of a field that older run folders lack or use differently."""
+MAX_CELL = 400
+"""The length from which a meaning continues in a paragraph below its table."""
+SENTENCE_END = re.compile(r"(?<=\.) (?=[A-Z`])")
 
 
 def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
@@ -35,6 +46,22 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     heading = tuple(heading)
     lines = [heading, ("---",) * len(heading), *rows]
     return "".join(f"| {' | '.join(map(_escaped, line))} |\n" for line in lines)
+
+
+def table_with_notes(heading: Iterable[str], rows: Iterable[tuple[str, ...]]) -> str:
+    """A table whose rows begin with a name and end with a meaning.
+
+    A long meaning keeps only its first sentence in the cell. The rest follows the table.
+    """
+    short_rows, notes = [], []
+    for name, *cells, text in rows:
+        first, *rest = SENTENCE_END.split(text, maxsplit=1)
+        if len(text) > MAX_CELL and rest:
+            short_rows.append((name, *cells, f"{first} See the note below."))
+            notes.append(f"\n**Note on {name}.** {rest[0]}\n")
+        else:
+            short_rows.append((name, *cells, text))
+    return table(heading, short_rows) + "".join(notes)
 
 
 def _escaped(cell: str) -> str:
@@ -53,7 +80,30 @@ def field_row(cls: type, field: inspect.Field, prefix: str = "") -> tuple[str, .
     default, text = _default(field), meaning(cls, field.name)
     if latest := LATEST_DEFAULT.search(text):
         default, text = f"`{latest[1]}`", text[: latest.start()]
-    return f"`{prefix}{field.encode_name}`", _kind(field.type), default, text
+    elif not default:
+        default, text = _stated_default(text)
+    return f"`{prefix}{field.encode_name}`", _kind(field.type), default, _worded_plainly(text)
+
+
+def _stated_default(text: str) -> tuple[str, str]:
+    """Splits a description into the cells ``default`` and ``meaning``."""
+    stated = STATED_DEFAULT.search(text)
+    if stated is None:
+        return (SEE_MEANING if "Left out, " in text else ""), text
+    default = stated[1]
+    if re.fullmatch(r"true|false|[0-9]+", default):
+        default = f"`{default}`"
+    # A later sentence may refer to a default that is given in words.
+    is_referred_to = stated.end() < len(text) and not re.fullmatch(r"`[^`]+`", default)
+    if is_referred_to or len(default) > MAX_DEFAULT:
+        return SEE_MEANING, text
+    return default, text.replace(stated[0], "")
+
+
+def _worded_plainly(text: str) -> str:
+    """A description in which the docstrings' "Left out" is called a default."""
+    text = text.replace("Left out, or ", "If it is left out, or ")
+    return text.replace("Left out:", "Default:").replace("Left out, for ", "Default for ")
 
 
 def section(heading: str, cls: type, inherited: Iterable[str] = ()) -> str:
@@ -63,15 +113,19 @@ def section(heading: str, cls: type, inherited: Iterable[str] = ()) -> str:
     text = f"\n{heading}\n\n{as_text(cls.__doc__)}\n"
     if fields:
         rows = [field_row(cls, field) for field in fields]
-        text += "\n" + table(("field", "type", "default", "meaning"), rows)
+        text += "\n" + table_with_notes(FIELD_COLUMNS, rows)
     return text
 
 
 def output_section(heading: str, cls: type) -> str:
     """Like ``section``, for a struct that chainsim prints as JSON, and that no user writes."""
-    fields = msgspec.structs.fields(cls)
-    rows = [(f"`{field.encode_name}`", meaning(cls, field.name)) for field in fields]
-    return f"\n{heading}\n\n{as_text(cls.__doc__ or '')}\n\n{table(('field', 'meaning'), rows)}"
+    rows = []
+    for field in msgspec.structs.fields(cls):
+        # The page of the run folder gathers the notes on older releases in one table.
+        text = OLDER_RELEASES.sub("", meaning(cls, field.name))
+        rows.append((f"`{field.encode_name}`", text))
+    listed = table_with_notes(("field", "meaning"), rows)
+    return f"\n{heading}\n\n{as_text(cls.__doc__ or '')}\n\n{listed}"
 
 
 def members(heading: str, kind: type[Enum]) -> str:

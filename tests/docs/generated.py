@@ -55,7 +55,7 @@ from tests.docs import (
     verb_reference,
     workload_reference,
 )
-from tests.docs.fields import members, table
+from tests.docs.fields import members, table, table_with_notes
 
 ROOT = Path(__file__).parents[2]
 
@@ -119,7 +119,7 @@ def properties() -> str:
             definition = definition.partition("\n\n")[0]
         text = " ".join(definition.split())
         rows.append((f"`{name}`", check.kind, re.sub("``", "`", text)))
-    return table(("property", "kind", "definition"), rows)
+    return table_with_notes(("property", "kind", "definition"), rows)
 
 
 def saved_table(area: str, heading: Iterable[str] = ("measurement", "result")) -> str:
@@ -151,12 +151,13 @@ def bench_rows() -> str:
 
 
 def proofs() -> str:
-    """Tabulates each kind of evidence with the signed messages that it needs."""
+    """Tabulates each kind of evidence with the accusation that it proves."""
     kinds: dict[str, list[str]] = {}
     for kind, judge in KINDS.items():
-        kinds.setdefault((judge.__doc__ or "").splitlines()[0], []).append(f"`{kind}`")
-    rows = [(", ".join(names), signed) for signed, names in kinds.items()]
-    return table(("kind", "what the validator signed"), rows)
+        claim = (judge.__doc__ or "").splitlines()[0].removeprefix("Judge the claim that ")
+        kinds.setdefault(claim[0].upper() + claim[1:], []).append(f"`{kind}`")
+    rows = [(", ".join(names), claim) for claim, names in kinds.items()]
+    return table(("kind", "what it proves"), rows)
 
 
 DESCRIBED_ELSEWHERE = (
@@ -269,6 +270,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "stress-json": partial(output_reference.sections, output_reference.STRESS),
     "costs-json": output_reference.costs,
     "summary-json": partial(output_reference.sections, run_folder_reference.SUMMARY),
+    "older-summaries": run_folder_reference.older_summaries,
     "show-json": partial(output_reference.sections, run_folder_reference.SHOW),
     "verify-json": run_folder_reference.verify,
     "compare-json": run_folder_reference.compare,

@@ -31,7 +31,7 @@ from chainsim.trace import records
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 from scenarios.syntax.descriptions import as_text, descriptions
-from tests.docs.fields import meaning, output_section, table
+from tests.docs.fields import OLDER_RELEASES, meaning, output_section, table, table_with_notes
 
 SUMMARY = {
     "The summary": RunSummary,
@@ -75,6 +75,18 @@ SHOW = {
 VERIFY = {"A proof": SignedFact, "fact": Fact, "An evidence file": EvidenceFile}
 
 
+def older_summaries() -> str:
+    """The fields of ``summary.json`` that older releases wrote differently, the latest first."""
+    rows = []
+    for path, cls in SUMMARY.items():
+        prefix = "" if cls is RunSummary else f"{path}."
+        for field in msgspec.structs.fields(cls):
+            if note := OLDER_RELEASES.search(meaning(cls, field.name)):
+                rows.append((note[1], f"`{prefix}{field.encode_name}`", note[2]))
+    rows.sort(key=lambda row: tuple(map(int, row[0].split("."))), reverse=True)
+    return table(("up to release", "the field", "is"), rows)
+
+
 def trace_records() -> str:
     """Each kind of record, with its fields and whether the digest covers it."""
     rows = []
@@ -86,7 +98,7 @@ def trace_records() -> str:
         own = kind.__struct_fields__[len(records.Record.__struct_fields__) :]
         fields = ", ".join(f"`{name}`" for name in own)
         rows.append((f"`{kind.__struct_config__.tag}`", fields, is_hashed, text))
-    return table(("record", "own fields", "in the digest", "meaning"), rows)
+    return table_with_notes(("record", "own fields", "in the digest", "meaning"), rows)
 
 
 def verify() -> str:

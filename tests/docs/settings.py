@@ -5,20 +5,48 @@ from __future__ import annotations
 import json
 
 from scenarios.faults import Fault
+from scenarios.json_schema import json_schema
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.tables.qbft_spec import BESU_RULES
 from scenarios.workload import Workload
-from tests.docs.fields import inner_tables, section
+from tests.docs.fields import FIELD_COLUMNS, field_row, inner_tables, section, table_with_notes
 
 LISTED_ELSEWHERE = (Fault, Workload, ExpectAdvisory)
 """Faults and workloads have their own lists, and ``expect.advisory`` repeats ``expect``."""
+USUAL_FIELDS = (
+    *("schema", "name", "title", "description", "tags", "extends", "replace", "duration"),
+    *("validators", "cities", "observers", "genesis", "steps", "workload", "faults", "expect"),
+    *("seed", "calendar", "consensus", "network", "cpu", "disk", "clients"),
+)
+"""The top-level fields with which the page begins. The others follow as they are declared."""
+SAVED_FIELDS = (
+    *("plan_until", "lengthened_from", "load_test", "ends_with_load", "as_release", "warnings"),
+)
+"""The top-level fields that only chainsim writes."""
+LOADER_FIELDS = {"steps": "list of tables", "extends": "text", "replace": "list of texts"}
+"""The types of the fields that a file may have, but that loading turns into other fields."""
+
+
+def _top_level() -> str:
+    """The fields that users write, and then those that chainsim adds to the files that it saves."""
+    rows = {field.encode_name: field_row(Scenario, field) for field in struct_type(Scenario).fields}
+    described = json_schema()["$defs"]["Scenario"]["properties"]
+    for name, kind in LOADER_FIELDS.items():
+        rows[name] = (f"`{name}`", kind, "", described[name]["description"])
+    saved = [rows.pop(name) for name in SAVED_FIELDS]
+    usual = [rows.pop(name) for name in USUAL_FIELDS]
+    return (
+        f"\n## Top level\n\n{table_with_notes(FIELD_COLUMNS, [*usual, *rows.values()])}"
+        "\nchainsim writes the following fields itself, in the scenarios that it saves.\n\n"
+        f"{table_with_notes(FIELD_COLUMNS, saved)}"
+    )
 
 
 def scenario_tables() -> str:
     """A section for each table of a scenario file, under the first path that leads to it."""
-    sections = {Scenario: section("## Top level", Scenario)}
+    sections = {Scenario: _top_level()}
 
     def add_tables_of(outer: type, prefix: str) -> None:
         for field in struct_type(outer).fields:

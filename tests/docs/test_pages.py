@@ -155,6 +155,12 @@ def test_links_point_to_existing_files_and_headings(page: Path) -> None:
             assert anchor in map(anchor_of, headings), target
 
 
+def test_the_readme_quotes_the_measured_error_for_besu() -> None:
+    measurements = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
+    [factor] = re.findall(r"is \*\*([0-9]+) times too high", measurements)
+    assert f"Besu by a factor of {factor}." in (ROOT / "README.md").read_text("utf-8")
+
+
 def test_docs_index_links_to_every_page() -> None:
     index = ROOT / "docs/README.md"
     targets = re.findall(r"\]\(([^)#]+)", index.read_text("utf-8"))

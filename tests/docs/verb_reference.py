@@ -8,7 +8,7 @@ from nodes.ledger.transactions import TYPES
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS
 from tests.docs import transaction_reference, workload_reference
-from tests.docs.fields import meaning, table
+from tests.docs.fields import SEE_MEANING, meaning, table
 
 
 def examples(names: Iterable[str]) -> str:
@@ -37,8 +37,13 @@ def fields_by_verb() -> Iterator[tuple[str, str, str]]:
 
 def meanings() -> Iterator[tuple[str, str, str]]:
     """The name, type and meaning of each field that is not itself a verb."""
-    for name, kind, _default, text in workload_reference.field_rows(Verb, ""):
-        if name.strip("`") not in VERBS:
+    for name, kind, default, text in workload_reference.field_rows(Verb, ""):
+        if name.strip("`") in VERBS:
+            continue
+        # This table has no column for defaults.
+        if default and default != SEE_MEANING:
+            yield name, kind, f"{text} Default: {default}."
+        else:
             yield name, kind, text
 
 

@@ -32,8 +32,8 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     leader: str = ""
     """The leader halfway through the run."""
     escaped: dict[str, int] = {}
-    """Asset -> the value that settled although an authority's order, such as a freeze, would have
-    stopped it without the attack. The home currency comes first."""
+    """For each asset, the value that settled although an authority's order, such as a freeze, would
+    have stopped it without the attack. The home currency comes first."""
     escaped_text: str = ""
     """The escaped value as it is printed."""
     over_budget: bool = False

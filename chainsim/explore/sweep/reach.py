@@ -27,8 +27,8 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     decided: int = 0
     """The runs in which an honest validator decided."""
     runs_by_round: dict[int, int] = {}
-    """Round -> the number of runs whose honest messages got that far and no further. Runs whose
-    messages had no round are left out."""
+    """For each round, the number of runs whose honest messages got that far and no further. Runs
+    whose messages had no round are left out."""
     traced: int = 0
     """The number of runs in the seeds whose lines were watched."""
     unexecuted: dict[str, tuple[int, ...]] = {}

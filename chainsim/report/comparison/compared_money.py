@@ -43,7 +43,7 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     """Each run's total harm, in minor units. It includes the harm that also occurs without
     faults."""
     without_faults: tuple[Harm, Harm]
-    """The total harm of each run's baseline."""
+    """The total harm of each run without its faults."""
     halts: tuple[Halt, ...]
     """The outages of the network whose length changed."""
 

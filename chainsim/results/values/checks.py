@@ -156,13 +156,14 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     doubt: str | msgspec.UnsetType = msgspec.UNSET
     """A warning that the run's closing line shows, although the expectation is met."""
     clause: str | msgspec.UnsetType = msgspec.UNSET
-    """For a verb with an unexpected outcome: a sentence on it. Unset up to release 0.12.0."""
+    """For a verb with an unexpected outcome: a sentence on it. Up to release 0.12.0, it is
+    unset."""
     root_cause: RootCause | msgspec.UnsetType = msgspec.UNSET
-    """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0. It
-    has a ``kind`` (``absent``, ``failed``, ``unfinished`` or ``move``), ``party``, ``step``,
-    ``type``, ``source`` and any ``move``."""
+    """For a verb or scripted step that unexpectedly did not succeed. It has a ``kind`` (``absent``,
+    ``failed``, ``unfinished`` or ``move``), ``party``, ``step``, ``type``, ``source`` and any
+    ``move``. Up to release 0.13.0, it is unset."""
     step: StepResult | msgspec.UnsetType = msgspec.UNSET
-    """The parts of ``clause``. Unset up to release 0.13.0."""
+    """The parts of ``clause``. Up to release 0.13.0, it is unset."""
     missed: bool | msgspec.UnsetType = msgspec.UNSET
     """True if the expectation is not met, but doesn't fail the run, so that ``ok`` is true."""
     missed_keys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -171,9 +172,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
-    """A verb's remarks, whose text is also in ``covered`` or ``got``. Unset if it has none, and up
-    to release 0.14.0. Each has a ``text`` and a ``kind``: ``success``, or the warnings
-    ``old-account``, ``left-behind``, ``unfinished`` and ``caveat``."""
+    """A verb's remarks, whose text is also in ``covered`` or ``got``. Unset if it has none. Each
+    has a ``text`` and a ``kind``: ``success``, or the warnings ``old-account``, ``left-behind``,
+    ``unfinished`` and ``caveat``. Up to release 0.14.0, it is unset."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on outages that is met, if the run has faults and tested none of them."""
     is_upper_bound: bool | msgspec.UnsetType = msgspec.UNSET

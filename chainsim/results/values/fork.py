@@ -102,8 +102,8 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     not_compared: tuple[str, ...]
     """The validators that don't count as honest, so that their blocks make no branch."""
     measured: tuple[str, ...]
-    """The branch that the run's chain, and so its figures and checks of money, follow. Only a run
-    that release 0.10.0 stored can name several, whose blocks its chain mixes."""
+    """The branch that the run's chain, and so its figures and checks of money, follow. Up to
+    release 0.10.0, it is sometimes several branches, whose blocks the run's chain mixes."""
     differences: Differences | None
     """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
     executed, or equal receipts led to different states."""

@@ -95,8 +95,8 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     stopped: str = ""
     """The reason why the observer stopped; empty if it didn't."""
     block_time_us: int | None = None
-    """The time of the block at ``height``; None if it is not on the stored chain, and up to release
-    0.11.0."""
+    """The time of the block at ``height``; None if it is not on the stored chain. Up to release
+    0.11.0, it is None."""
     outdated: tuple[str, ...] = ()
     """The accounts whose final balance is not the one that the observer last verified."""
 
@@ -111,9 +111,11 @@ class Censored(msgspec.Struct, frozen=True):
     count: int
     """The number of requests."""
     accepted: int | None = None
-    """The number of these requests that the ledger accepted later; None up to release 0.7.0."""
+    """The number of these requests that the ledger accepted later. Up to release 0.7.0, it is
+    None."""
     unexecuted: int | msgspec.UnsetType = msgspec.UNSET
-    """The number that no block has. This and the next fields are unset up to release 0.10.0."""
+    """The number that no block has. Up to release 0.10.0, it is unset, and so are the fields after
+    it."""
     faked: int | msgspec.UnsetType = msgspec.UNSET
     """The number of the unexecuted requests whose client was told that they had succeeded."""
     longest_us: int | msgspec.UnsetType = msgspec.UNSET
@@ -121,7 +123,7 @@ class Censored(msgspec.Struct, frozen=True):
     deceived: int | msgspec.UnsetType = msgspec.UNSET
     """The number whose client accepted a false success, even if they were executed later."""
     wait_us: int | msgspec.UnsetType = msgspec.UNSET
-    """Like ``longest_us``, but until the execution; unset up to release 0.11.0."""
+    """Like ``longest_us``, but until the execution. Up to release 0.11.0, it is unset."""
 
     @property
     def waited_us(self) -> int:
@@ -164,11 +166,11 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The one of ``nodes`` that was the leader when the fault began, if any."""
     deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET
     """The number and times of the acts of each validator that this fault made Byzantine. Unset for
-    other kinds of fault, and in runs stored by releases up to 0.9.0. Each entry has the ``node``,
-    whether it ``attacked``, ``counts`` by act, ``first_us``, ``last_us``, ``began_as_leader``,
-    ``has_led``, and the reason for ``no_attack``. The acts are the messages that the validator
-    ``changed``, ``added`` or ``withheld``, the ``conflicting`` ones that it signed, and the
-    requests that it ``ignored``."""
+    other kinds of fault. Each entry has the ``node``, whether it ``attacked``, ``counts`` by act,
+    ``first_us``, ``last_us``, ``began_as_leader``, ``has_led``, and the reason for ``no_attack``.
+    The acts are the messages that the validator ``changed``, ``added`` or ``withheld``, the
+    ``conflicting`` ones that it signed, and the requests that it ``ignored``. Up to release 0.9.0,
+    it is unset."""
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -176,8 +178,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     entry of the removal itself has them only if it failed for lack of signatures."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if no period of the fault met a request or an outage, or made a validator stop voting. A
-    client's attack, or a change of seats or keys, is a request itself. Unset up to release
-    0.15.0."""
+    client's attack, or a change of seats or keys, is a request itself. Up to release 0.15.0, it is
+    unset."""
 
     @property
     def no_effect(self) -> str:

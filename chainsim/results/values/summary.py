@@ -204,13 +204,13 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     notes: tuple[str, ...] = ()
     """Facts that the checks add to the closing line, such as a long outage."""
     service: Service = Service()
-    """The service timeline; empty in a summary of release 0.2.0 or earlier."""
+    """The service timeline. Up to release 0.2.0, it is empty."""
     view_changes_attempted: int = 0
     """The views that any validator tried to change to, including those that nobody entered."""
     rules_version: int = 1
     """The version of the ledger's rules in the chain's genesis."""
     figures: dict[str, int] = {}
-    """Every known figure, by its name; empty up to release 0.3.0."""
+    """Every known figure, by its name. Up to release 0.3.0, it is empty."""
     at_least: tuple[str, ...] = ()
     """The figures that are only lower bounds."""
     observers: tuple[NodeLine, ...] = ()
@@ -234,16 +234,16 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     party_names: dict[str, str] = {}
     """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
     highlights: Highlights | None = None
-    """The events from which the summary's text is written; None up to release 0.7.0. Among them are
-    ``receipts`` by type and code, ``acts`` (rulings, refusals, moves and lapses at a limit), the
-    limits on holders that the run ends above (``above_limits``), ``reconfigurations``,
-    ``withdrawn_admissions``, ``licence_changes``, the final ``custody`` of suspended and revoked
-    exchanges, its part ``stranded_by_faults``, what new custodians have ``taken_over``, site
-    switches (``moves``), ``unserved`` parties and ``divergences``. ``membership_votes`` has the
-    changes that Byzantine validators opposed or had to sign, and ``shortfalls`` the periods in
-    which a vault's stock didn't cover its tokens. ``unplanned`` has the coupons and redemptions
-    that fell due in the time that ``--fault`` added.
-    ``chainsim/results/values/highlights.py`` describes them all."""
+    """The events from which the summary's text is written. Among them are ``receipts`` by type and
+    code, ``acts`` (rulings, refusals, moves and lapses at a limit), the limits on holders that the
+    run ends above (``above_limits``), ``reconfigurations``, ``withdrawn_admissions``,
+    ``licence_changes``, the final ``custody`` of suspended and revoked exchanges, its part
+    ``stranded_by_faults``, what new custodians have ``taken_over``, site switches (``moves``),
+    ``unserved`` parties and ``divergences``. ``membership_votes`` has the changes that Byzantine
+    validators opposed or had to sign, and ``shortfalls`` the periods in which a vault's stock
+    didn't cover its tokens. ``unplanned`` has the coupons and redemptions that fell due in the time
+    that ``--fault`` added. ``chainsim/results/values/highlights.py`` describes them all. Up to
+    release 0.7.0, it is None."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions and stores no blocks.
     ``steps`` counts the schedule's steps, ``skipped`` counts the impossible ones, and
@@ -251,15 +251,16 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     nodes. ``has_decided`` says whether every honest node decided a new index after the steps.
     ``account`` lists what each node did."""
     fork: Fork | msgspec.UnsetType | None = msgspec.UNSET
-    """None unless honest validators executed conflicting blocks; unset up to release 0.9.0, and in
-    a run of the protocol alone. In JSON, a fork is the first field."""
+    """None unless honest validators executed conflicting blocks; unset in a run of the protocol
+    alone. In JSON, a fork is the first field. Up to release 0.9.0, it is unset."""
     code: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
-    """The fingerprint of each user's class; unset without any, and up to release 0.11.0."""
+    """The fingerprint of each user's class; unset without any. Up to release 0.11.0, it is
+    unset."""
     hash_seed: int | msgspec.UnsetType = msgspec.UNSET
     """``PYTHONHASHSEED``, if it was fixed in a run of a ``Node`` or an external process."""
     rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
-    """The forgeries that nodes rejected, by reason; unset if they were not counted: up to release
-    0.11.0, with real processes, and under a user's protocol."""
+    """The forgeries that nodes rejected, by reason; unset if they were not counted: with real
+    processes, and under a user's protocol. Up to release 0.11.0, it is unset."""
     unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
     """Set only if ``consensus.quorum`` was too small for one of the run's validator sets. It has
     the ``setting``, the number of ``validators``, the ``votes`` that decide, and the votes

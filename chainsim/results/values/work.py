@@ -101,7 +101,7 @@ class Load(msgspec.Struct, frozen=True, kw_only=True):
     ``client-cpu`` and ``pool`` (sent, not proposed). Each has the ``requests`` that waited, ``p50``
     and ``max``."""
     steady: tuple[ServedLoad, ...] = ()
-    """The outcome of each workload with a rate; empty up to release 0.15.0."""
+    """The outcome of each workload with a rate. Up to release 0.15.0, it is empty."""
 
 
 class ClientLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -244,8 +244,8 @@ class Settlement(msgspec.Struct, frozen=True, kw_only=True):
     ``stranded_reservations`` and ``unlicensed_acts``. The names of times end in ``_us``. If an
     outage never ends, there is also the key ``unrecovered``."""
     obligations: Obligations = Obligations()
-    """The payments and deliveries that one party owed another, in minor units. Empty in a summary
-    of release 0.2.0 or earlier, as is ``value_date``."""
+    """The payments and deliveries that one party owed another, in minor units. Up to release 0.2.0,
+    it is empty, and so is ``value_date``."""
     value_date: ValueDate = ValueDate()
     """The figures on how many settlements were complete by their due date."""
     queues: Queues | msgspec.UnsetType = msgspec.UNSET

@@ -260,7 +260,7 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     the ledger, such as lost trades."""
     timing: Timing | msgspec.UnsetType = msgspec.UNSET
     """The kinds of ``deadlines`` of what settled, the number ``without_deadline``, and their
-    ``longest_delay_us``. Unset if nothing settled, and up to release 0.15.0."""
+    ``longest_delay_us``. Unset if nothing settled. Up to release 0.15.0, it is unset."""
 
     @property
     def without_deadline(self) -> int:

@@ -258,8 +258,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's settlements; its size doesn't grow with their number."""
 
     source: Literal["plan", "chain", "obligations"] = "plan"
-    """Where the rows begin: ``plan``, or ``chain`` for a deployment. A run up to release 0.5.0
-    recorded only ``obligations``."""
+    """Where the rows begin: ``plan``, or ``chain`` for a deployment. Up to release 0.5.0, it is
+    ``obligations``, because nothing else was recorded."""
     is_compared: bool = False
     """Whether the run without faults is known. If not, no money is attributed to a fault."""
     totals: tuple[Line, ...] = ()
@@ -305,10 +305,10 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
     total_harm: tuple[TotalHarm, ...] = ()
-    """The run's harm from any cause, the home currency first; unknown up to release 0.7.0. Each
-    ``asset`` has ``value_due``, ``value_unsettled``, ``value_settled_late``, ``overnight_credit``,
-    ``has_credit``, ``mean_delay_us`` and ``value_escaped``. ``urgent`` has the same for urgent
-    payments, and ``unblocked`` without blocked and escaped settlements."""
+    """The run's harm from any cause, the home currency first. Each ``asset`` has ``value_due``,
+    ``value_unsettled``, ``value_settled_late``, ``overnight_credit``, ``has_credit``,
+    ``mean_delay_us`` and ``value_escaped``. ``urgent`` has the same for urgent payments, and
+    ``unblocked`` without blocked and escaped settlements. Up to release 0.7.0, it is unknown."""
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
@@ -323,7 +323,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     and ``payees``. ``is_foreseen`` marks unpaid rows that are due after the run, and ``is_extra``
     late ones that settle only with the faults. ``is_offset`` marks rows that only the faults hit,
     but that are no net loss. Without a comparison, rows that came too late have ``window_us``, from
-    their first planned time to their last deadline. Unset up to release 0.7.0."""
+    their first planned time to their last deadline. Up to release 0.7.0, it is unset."""
     curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
     """With real days: up to 80 ``points`` of the value settled with and without faults, on the day
     of the largest hold-up. ``close_us`` is the close, and ``has_backlog`` says whether the day

@@ -285,8 +285,8 @@ class Service(msgspec.Struct, frozen=True):
     """The ten clients with the most downtime: ``id``, ``down_us``, ``cut_off_us``, its part
     ``entry_us`` that ``entry_nodes`` caused, ``absences``."""
     resumed_us: int | None = None
-    """When service resumed, if the last period is an outage that is known to be over. Only
-    releases up to 0.12.0 recorded a time after the end of that period."""
+    """When service resumed, if the last period is an outage that is known to be over. Up to release
+    0.12.0, it is sometimes a time after the end of the last period."""
     hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
     """The opening hours: ``text``, ``day_us`` and ``day_starts_us``. If set, totals and shares
     count only these hours. Periods and outages keep their lengths."""
@@ -296,8 +296,8 @@ class Service(msgspec.Struct, frozen=True):
     """Who could vote, and when: the validator ``sets`` (``from_us``, ``members``, ``quorum``,
     ``tolerated``), and the ``exclusions`` in which a ``node`` could not vote, and ``why``. At the
     end, some may wait ``alone`` for a view change, or be ``muted`` after a miscalculation.
-    ``lone_waits`` has all periods of waiting alone, in the form of ``exclusions``. Unset up to
-    release 0.10.0."""
+    ``lone_waits`` has all periods of waiting alone, in the form of ``exclusions``. Up to release
+    0.10.0, it is unset."""
     presumed_us: int | msgspec.UnsetType = msgspec.UNSET
     """The time that counts as serving under a user's attack. Such an attack shows as an outage only
     while requests wait, so the downtime may be longer by this much."""
