@@ -9,7 +9,8 @@ from tools.acceptance.command import ROOT
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs/reference/measurements.md").read_text(encoding="utf-8")
+PAGES = ("docs/reference/measurements.md", "docs/internals/validation.md")
+PAGE = "".join((ROOT / page).read_text(encoding="utf-8") for page in PAGES)
 
 
 def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None:
