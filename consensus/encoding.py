@@ -1,8 +1,8 @@
 """The one canonical byte encoding that is signed and hashed.
 
-A value is encoded as a MessagePack array whose first item is a domain tag. MessagePack is
-typed and length-prefixed, and the encoder has one form for each value, so two different
-(domain, fields) never share bytes: a PREPARE can't be read as a COMMIT.
+A value is encoded as a MessagePack array whose first item is a *domain*, a string that says what
+kind of value it is. MessagePack is typed and length-prefixed, and the encoder has one form for each
+value, so two different (domain, fields) never share bytes: a PREPARE can't be read as a COMMIT.
 """
 
 from __future__ import annotations

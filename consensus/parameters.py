@@ -2,7 +2,9 @@
 ``[consensus.qbft]`` and ``[consensus.limits]`` are derived from it.
 
 A field's docstring is its description in ``chainsim schema``. A field ``NAME_us`` is the duration
-``NAME`` in a scenario, and ``NAME_ppm`` the probability ``NAME``.
+``NAME`` in a scenario, and ``NAME_ppm`` the probability ``NAME``. In these descriptions, "Left
+out:" gives the value that applies if a scenario omits the field. "Live from X" means that liveness
+needs a value of at least X. Besu and GoQuorum are the Ethereum clients that implement QBFT.
 """
 
 from __future__ import annotations
@@ -17,8 +19,9 @@ CLOCK_DRIFT_US: Final = 500_000
 """The drift bound: a validator whose clock is wrong by more counts as Byzantine."""
 
 OPTIONAL: Final = "optional"
-"""Marks a setting that a resolved scenario contains only if it was given. Every new setting needs
-this or the default None, because stored sweep journals hash the resolved scenario."""
+"""Marks a setting that is written to a *resolved* scenario (one with its defaults filled in) only
+if the user gave it. Every new setting needs this or the default None. Otherwise it would change the
+hash of the resolved scenario, by which an interrupted search finds its saved progress."""
 FIXED: Final = "fixed"
 """Marks a field that scenarios cannot set."""
 
@@ -137,7 +140,8 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def early_per_sender(self) -> int:
-        """The number of early messages that QBFT buffers per sender: one per type and height."""
+        """The number of messages for future heights or rounds that QBFT buffers per sender: one for
+        each of its four message types and each height."""
         return 4 * (self.heights_ahead + 1)
 
 

@@ -1,4 +1,9 @@
-"""Released import paths of modules that have moved within ``scenarios``."""
+"""Keeps the import paths of earlier releases working for modules that have moved in ``scenarios``.
+
+``MOVED`` maps each old path to the current one, both relative to the package. ``moved_into("a.b",
+"x y")`` is short for ``{"a.x": "a.b.x", "a.y": "a.b.y"}``; its ``source`` names the old package if
+that was not the parent.
+"""
 
 from typing import Final
 

@@ -1,4 +1,5 @@
-"""Subprocess entry point: measures one benchmark row and prints it as JSON."""
+"""Runs one benchmark (a *row* of the table that ``chainsim bench`` prints) in a process of its own,
+and prints the measurement as JSON. Usage: ``python -m chainsim.benchmark NAME``."""
 
 from __future__ import annotations
 
@@ -13,7 +14,7 @@ from chainsim.support.exit_codes import ExitCode
 
 def main(name: str) -> ExitCode:
     """Measures the row ``name`` and prints it; a failure goes to standard error."""
-    heap_events_per_s = empty_heap_loop()
+    heap_events_per_s = empty_heap_loop()  # a reference for this machine's speed
     try:
         measured = row(name, ENTRIES[name].work(), heap_events_per_s)
     except BenchmarkFailed as problem:

@@ -28,12 +28,13 @@ def line(row: BenchRow, before: BenchRow | None = None) -> str:
 
 
 def change(row: BenchRow, before: BenchRow) -> float:
-    """Returns the relative change in CPU time per unit."""
+    """Returns the relative change in CPU time per unit of work; 0.1 means 10 % slower."""
     return row.ms_each / max(before.ms_each, 1e-9) - 1
 
 
 def differences(rows: tuple[BenchRow, ...], before: Mapping[str, BenchRow]) -> Iterator[str]:
-    """Yields a warning for each row that ``before`` lacks, or whose run had another digest."""
+    """Yields a warning for each row that can't be compared with the saved rows ``before``: it is
+    missing there, or its run had another digest (the hash of all its events)."""
     for row in rows:
         old = before.get(row.name)
         if old is None:

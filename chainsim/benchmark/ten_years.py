@@ -1,4 +1,7 @@
-"""The benchmark of a long run in real days, most of which is idle time."""
+"""The scenario with which ``chainsim bench`` measures a very long run that is mostly idle.
+
+It covers the ten years of a bond's life, in days of 24 virtual hours.
+"""
 
 from __future__ import annotations
 

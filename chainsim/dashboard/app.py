@@ -1,7 +1,11 @@
-"""The dashboard's keys and commands, independent of the terminal and of trio.
+"""Handles the keys and typed commands of the dashboard, the terminal view of a running network.
 
 ``chainsim.dashboard.live`` calls ``press`` for each key, ``tick`` to advance the run, and ``frame``
-to render it.
+to render it. This module depends on neither the terminal nor trio.
+
+A *seek* is a jump to another time of the run; ``run.goal`` is set while one is in progress. Going
+back executes the run again from its start. An *overlay* is a page on top of the main view, such as
+the help or a menu, and a *prompt* is a line in which the user types.
 """
 
 from __future__ import annotations
@@ -28,7 +32,9 @@ IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
 """Key -> page step in the help, in menus, in an opened block and in a page of ``show``."""
 WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
+"""Typed command -> the key that does the same."""
 BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
+"""Key -> step to the previous or next block, while a block is open."""
 
 
 class App(Controls):
@@ -42,19 +48,21 @@ class App(Controls):
         folder: Path = Path(),
         replay: Callable[[LiveRun], Statement] | None = None,
     ) -> None:
-        """For a replay, ``replay`` reports whether it matches its recording so far; a replay
-        accepts no faults. The ``w`` key saves scenarios in ``folder``."""
+        """``replay`` is given if the run repeats a recorded one, and reports whether the two match
+        so far. Such a run accepts no faults. The ``w`` key saves scenarios in ``folder``."""
         super().__init__(run, speed, replay, folder)
         self._keys = [(name, key.help) for name, key in KEYS.items() if not self._unavailable(name)]
         self.leaving = False
+        """Whether the user has asked to quit."""
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
         self._typed_ahead: Final[deque[str]] = deque()
         self._commands: Final[list[str]] = []
+        """The commands typed so far, for the prompt's history."""
 
     def tick(self, deadline_ns: int) -> None:
         """Advances the run until ``deadline_ns`` at the latest, then handles queued keys."""
-        if self.holds_clock():
+        if self.holds_clock():  # the run waits while the user reads or types
             self.player.start()
             return
         self.player.tick(deadline_ns)
@@ -78,7 +86,7 @@ class App(Controls):
 
     def _handle(self, key: str) -> None:
         if key.startswith(PASTE) and self._prompt is None:
-            self.ask_command()  # as keys, the letters would crash validators
+            self.ask_command()  # taken as keys, pasted letters such as "c" would crash validators
         if self._prompt is not None:
             if not self._prompt.press(key):
                 self._prompt = None
@@ -100,9 +108,12 @@ class App(Controls):
             self._overlay = ""  # the block may not exist in the new execution
 
     def _unavailable(self, key: str) -> bool:
+        """Whether the key needs a simulation, but the nodes are real processes."""
         return self.run.REAL and key in REAL_LACKS
 
     def _escape(self) -> None:
+        """Closes the overlay, or else cancels the seek, or else resets filter, zoom and
+        selection."""
         self._typed_ahead.clear()
         if self._overlay:
             self._overlay = ""
@@ -124,7 +135,8 @@ class App(Controls):
         self.player.step_change(self._progress if shows_votes else lambda: None)
 
     def _progress(self) -> object:
-        """A value that changes when the shown block does, or one of its votes or bars."""
+        """Returns a value that changes whenever the shown block, its votes or the validators'
+        progress bars change. A *ballot* is the voting on one block."""
         model = self.run.model
         ballot = model.ballots.shown(model.height, self._chosen)
         if ballot is None:
@@ -157,13 +169,14 @@ class App(Controls):
         self._prompt.history = self._commands
 
     def _command(self, line: str) -> None:
+        """Executes the first of the commands in a typed line, and queues the others."""
         first, *rest = map(str.strip, command_syntax.split_commands(line.lstrip(":; ")) or [""])
         typed = split_line(first, is_complete=False) or [""]
         if first.lower() in WORDS_FOR_KEYS:
             self._prompt = None
             self._handle(WORDS_FOR_KEYS[first.lower()])
             if self._overlay == "help":
-                self._page = -1  # the commands
+                self._page = -1  # the help's last page lists the commands
         elif command_syntax.command_named(typed[0]) == "show":
             self.show(typed[1:])
             self._commands.append(first)
@@ -174,8 +187,9 @@ class App(Controls):
             self.say(commands.execute(self.run, first, self.scene().primary))
             self._history.forget(self.run.next_us)
             self._commands.append(first)
-            self.player.playing |= was_over
-        if rest:  # queued, because the run may first have to be executed again
+            self.player.playing |= was_over  # a command resumes a run that had ended
+        # Queue the other commands as pasted text, since the first may have started a seek.
+        if rest:
             self._typed_ahead.extendleft(("enter", PASTE + "; ".join(rest)))
 
 

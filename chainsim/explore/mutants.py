@@ -1,5 +1,7 @@
 """Loads tables of mutants (deliberate bugs) and applies one to the running process.
 
+Mutants test the search for failures (``chainsim explore``): it should detect each of them.
+
 A mutant is a context manager that swaps functions in memory and puts them back; no file is
 edited. Mutants live outside the packages (``tests.mutants`` by default), in a module with a table
 ``MUTANTS: dict[int, Mutant]``, and are named by module and number so that workers can apply them.
@@ -34,9 +36,9 @@ class Mutant(msgspec.Struct, frozen=True, kw_only=True):
     breaks: str
     """The property that the mutant should violate, such as agreement."""
     apply: Callable[[], AbstractContextManager[None]] | None = None
-    """Swaps the code; None: not applicable yet."""
+    """Returns the context manager that swaps the code; None if the mutant can't be applied."""
     base: str = BASE
-    """The shipped scenario that exploring starts from."""
+    """The name of the built-in scenario to which the search adds its random faults."""
     note: str = ""
     """The reason why the mutant can't be applied, or other safeguards that it disables."""
     unseen: str = ""
@@ -65,12 +67,12 @@ def load(module: str = MODULE) -> dict[int, Mutant]:
 
 
 @contextmanager
-def planted(what: Planted | None) -> Iterator[None]:
+def planted(reference: Planted | None) -> Iterator[None]:
     """Apply a mutant for the duration of the context; None leaves the code unchanged."""
-    if what is None:
+    if reference is None:
         yield
         return
-    mutant = load(what.module)[what.number]
-    assert mutant.apply is not None, f"mutant {what.number} isn't applicable"
+    mutant = load(reference.module)[reference.number]
+    assert mutant.apply is not None, f"mutant {reference.number} isn't applicable"
     with mutant.apply():
         yield

@@ -1,7 +1,8 @@
-"""Confidence interval for sweeps that stop at their first failure.
+"""The confidence interval for the probability that a run fails, given a sample of runs.
 
 Wilson's interval (1927; Newcombe 1998, method 3) stays within [0, 1] and keeps its level when
-failures are few. It is approximate here, because the number of trials isn't fixed in advance.
+failures are few. It is only approximate for a search that stops at its first failure, because the
+number of runs isn't fixed in advance.
 """
 
 from __future__ import annotations
@@ -21,6 +22,6 @@ def wilson(finds: int, trials: int) -> tuple[float, float]:
         return 0.0, 1.0
     z = NormalDist().inv_cdf((1 + LEVEL) / 2)
     middle = finds + z * z / 2
-    reach = z * sqrt(finds * (trials - finds) / trials + z * z / 4)
-    whole = trials + z * z
-    return max(0.0, (middle - reach) / whole), min(1.0, (middle + reach) / whole)
+    half_width = z * sqrt(finds * (trials - finds) / trials + z * z / 4)
+    divisor = trials + z * z
+    return max(0.0, (middle - half_width) / divisor), min(1.0, (middle + half_width) / divisor)

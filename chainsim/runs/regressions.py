@@ -20,7 +20,8 @@ FOLDER: Final = Path("regressions")
 
 
 def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> Path:
-    """Saves a scenario that violates ``check``, named by content so that it is stored once.
+    """Saves a scenario that violates the check named ``check``, and returns the file's path. The
+    file's name includes a hash of the content, so the same scenario is stored only once.
 
     ``origin`` describes how it was found. Raises ``OSError``.
     """

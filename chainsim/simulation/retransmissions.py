@@ -1,13 +1,15 @@
-"""Skips the clients' retransmissions while crashes leave no quorum, or no validator to lead it.
+"""Speeds up long outages by skipping the clients' retransmissions while no block can be decided.
 
-A busy market is never idle as a whole, because new requests keep arriving. But a retransmission has
-no effect if each validator is either down, or has the request and ignores a repetition. A client
-with only such requests is *parked*: its timer stops, and its retransmissions are only counted. The
-timer runs again, in its old phase, when the client has something else to do or a fault changes.
+When crashes leave no quorum, or no validator to lead it, the clients repeat their requests over and
+over. The module ``skipping`` can't jump over that time, because new requests keep arriving. But a
+retransmission has no effect if each validator is either down, or has the request and ignores a
+repetition. A client with only such requests is *parked*: its timer stops, and its retransmissions
+are only counted. The timer resumes its original rhythm when the client has something else to do or
+a fault changes.
 
-As in ``skipping``, no decision depends on future events. So the retransmissions that would be in
-flight when a validator restarts are missing, and the result is an estimate. Only long runs with
-random latencies use it.
+Parking never looks at future events. So the retransmissions that would be in flight when a
+validator restarts are missing, and the result is an estimate. Only long runs with random latencies
+use it.
 
 A replica allows this with its optional attribute ``ignores_repeats``, which is true while it sends
 nothing in response to a request that is already in its pool.
@@ -58,12 +60,12 @@ class Retransmissions:
         if running is None:
             self.release_all(now_us)
             return
-        for host in self._world.hosts[1:]:
+        for host in self._world.hosts[1:]:  # index 0 is a placeholder
             client = host.node
             if (
                 RETRANSMIT in host.timers.ids
                 and isinstance(client, Client)
-                and host.clock is None
+                and host.clock is None  # its clock is exact
                 and host.occupied_until_us < now_us
                 and self._is_ignored(now_us, client, running)
             ):
@@ -72,7 +74,8 @@ class Retransmissions:
                 host.set_handler(partial(self._handle, host), forget=[RETRANSMIT])
 
     def _stalled_members(self, now_us: int) -> list[Validator] | None:
-        """The running members, if they can't decide and ignore repeated requests; else None."""
+        """Return the running validators if clients may be parked, and otherwise None. Parking
+        requires that those validators can't decide a block, and all ignore repeated requests."""
         world, settings = self._world, self._world.settings
         if world.closed or not (self._faults.active and settings.may_estimate(now_us)):
             return None
@@ -91,6 +94,7 @@ class Retransmissions:
 
     @staticmethod
     def _is_ignored(now_us: int, client: Client, running: list[Validator]) -> bool:
+        """Whether the client only retransmits requests that all running validators have."""
         requests = client.steady_requests(now_us)
         return bool(requests) and all(
             validator.committee == client.committee and request in validator.mempool
@@ -119,14 +123,16 @@ class Retransmissions:
         host.timers.set(now_us, RETRANSMIT, delay_us)
 
     def count(self, now_us: int) -> None:
-        """Add the retransmissions that were skipped before ``now_us`` to the counters, and tell
-        the checks of them. The trace must not show where a run paused, so it gets no record."""
+        """Add the retransmissions that were skipped before ``now_us`` to the message counters, and
+        notify the checks. Nothing is written to the trace, which must not depend on when this is
+        called, for example at a pause."""
         for host, parked in self._parked.items():
             self._advance(now_us, host)
             self._world.recorder.detail(Skipped(now_us, host.id, parked.since_us))
 
     def _advance(self, now_us: int, host: SimHost) -> int:
-        """Count a client's retransmissions before ``now_us``; return the time until its next."""
+        """Count a parked client's retransmissions up to ``now_us``, and return the time until its
+        next one."""
         parked = self._parked[host]
         client, since_us = parked.client, parked.counted_until_us
         parked.counted_until_us = now_us

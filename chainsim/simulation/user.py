@@ -1,13 +1,12 @@
-"""The user of one client: keeps transactions until the client has signed them.
+"""Simulates the person who gives transactions to a client node, and resubmits them after a crash.
 
 A client's machine may be down when its user submits something, or crash before signing it. Then the
-user submits it again when the machine is back, in the original order. Once signed and stored, a
-request is kept by the client (``nodes.client_log``).
+user submits it again when the machine is back, in the original order. Until it is signed, a
+transaction is known by its *ticket*, a serial number that the user gives it.
 
-A client stores its request numbers and pending requests before sending, at no simulated cost.
-
-A client that lost its disk (amnesia, bit rot, lost fsyncs) takes its next request number from its
-clock in microseconds, which exceeds all earlier numbers.
+A signed request is the client's responsibility (``nodes.client_log``). The client stores it with
+its request number before sending, at no simulated cost. A client that has lost its disk takes its
+next request number from its clock in microseconds, which exceeds all earlier numbers.
 """
 
 from __future__ import annotations
@@ -21,9 +20,11 @@ from consensus.types import NodeId
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 
 Order = tuple[bytes, tuple[str, ...], NodeId]
-"""A transaction to submit: (operation, co-signers, its own entry node or "")."""
+"""A transaction to submit: (encoded operation, co-signers, node to send it through). An empty node
+means the client's usual route."""
 Answer = RequestSigned | RequestFinal | SubmissionRefused
-"""The effects with which a client reports on a submission."""
+"""The outputs by which a client reports that a submission is signed, has a result, or is
+refused."""
 
 
 class User:
@@ -72,10 +73,11 @@ class User:
 
 
 def code_of(result: bytes) -> str:
-    """The receipt code at the start of a ``Reply.result``; empty if there is none."""
+    """Return the result code, such as "OK", from the encoded result in a validator's reply. Returns
+    an empty string if the bytes contain none."""
     try:
         fields = msgspec.msgpack.decode(result)
-    except ValueError:  # a Byzantine entry node can send any bytes, and even invalid text
+    except ValueError:  # a Byzantine node that relays replies can send any bytes
         return ""
     if isinstance(fields, list) and fields and isinstance(fields[0], str):
         return fields[0]

@@ -1,9 +1,11 @@
-"""Python warnings that a blanket ``-W error`` doesn't raise.
+"""Defines and issues chainsim's *advisories*: warnings that don't become errors under ``-W error``.
 
-Programs and tests that passed under that filter with an earlier release must still pass. So an
-``error`` filter applies to these classes only if it names them. Other filters apply as usual.
+An advisory tells a user that a scenario or test may not do what was intended. Programs and tests
+that passed under ``-W error`` with an earlier release must still pass. So an ``error`` filter
+applies to these classes only if it names them; a *blanket* one, which names a base class such as
+``Warning``, merely shows the warning. Other filters apply as usual.
 
-Every warning that is new since 0.18.0 is issued as ``advise(Advice(text))``.
+Issue any further warning as ``advise(Advice(text))``.
 
 The pytest plugin loads this module in any project, so loading it imports nothing else of chainsim.
 """
@@ -16,8 +18,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-_NOT_USERS: Final = ("chainsim.", "scenarios.", "contextlib", "collections", "trio.")
-"""The prefixes of the modules that can stand between a warning and the line that it is about."""
+_LIBRARY_PREFIXES: Final = ("chainsim.", "scenarios.", "contextlib", "collections", "trio.")
+"""The prefixes of the modules whose stack frames are skipped in the search for the user's line."""
 
 
 class ScenarioWarning(UserWarning):
@@ -59,14 +61,15 @@ class Caller(NamedTuple):
     file: str
     line: int
     stacklevel: int
-    """For a call of ``warnings.warn`` in the function that has asked for the caller."""
+    """The ``stacklevel`` that makes ``warnings.warn`` name this line, if it is called from the same
+    function as ``caller()``."""
 
 
 def caller() -> Caller:
-    """The innermost line on the stack that is the user's."""
+    """Return the innermost line on the stack that belongs to the user's code."""
     frame, level = inspect.currentframe(), 0
     assert frame is not None
-    while frame.f_back and frame.f_globals.get("__name__", "").startswith(_NOT_USERS):
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(_LIBRARY_PREFIXES):
         frame = frame.f_back
         level += 1
     return Caller(frame.f_code.co_filename, frame.f_lineno, level)
@@ -88,10 +91,13 @@ def advise_at(warning: Warning, file: str, line: int) -> None:
 
 
 def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
+    """Call ``warn``, and let it raise its warning only if an ``error`` filter names
+    ``category``."""
     try:
         warn()
     except category:
-        # Python doesn't tell which filter has raised it. One that names the class does so again.
+        # Python doesn't tell which filter raised the warning. So try again with the blanket filters
+        # disarmed: only a filter that names the class raises it a second time.
         with warnings.catch_warnings():
             _exempt(category)
             warn()
@@ -124,13 +130,15 @@ def _exempt(category: type[Warning]) -> None:
 
 
 def exempt_from_blanket_errors() -> None:
-    """Change the current filters, so that others can issue an advisory again without raising it."""
+    """Exempt all advisory classes from the current blanket ``error`` filters. The pytest plugin
+    needs this, because ``pytest.warns`` reissues the warnings that it didn't expect."""
     for category in _CLASSES:
         _exempt(category)
 
 
 def warn_of_scenario(text: str) -> None:
-    """Issue a warning of the loader as a Python warning."""
+    """Issue a warning text of the scenario loader. The text's type (a subclass of ``str``) selects
+    the warning's class."""
     from scenarios.errors import AdviceText, Advisory
 
     if isinstance(text, AdviceText):

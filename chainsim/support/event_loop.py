@@ -15,7 +15,8 @@ T = TypeVar("T")
 def run(main: Callable[[], Awaitable[T]]) -> T:
     """Like ``trio.run``, but raises the first task error itself instead of an exception group.
 
-    That error keeps its cause. The tracebacks of tasks that failed with it become its notes.
+    That error keeps its cause. The tracebacks of tasks that failed at the same time are attached to
+    it as notes.
     """
     try:
         return trio.run(main)
@@ -24,7 +25,7 @@ def run(main: Callable[[], Awaitable[T]]) -> T:
     for sibling in siblings:
         trace = "".join(traceback.format_exception(sibling)).rstrip()
         first.add_note(f"Another task failed at the same time:\n{trace}")
-    raise first  # within the handler, the group would replace the error's own context
+    raise first  # inside the ``except`` block, the group would replace the error's ``__context__``
 
 
 def _leaves(error: BaseException) -> Iterator[BaseException]:
@@ -38,8 +39,12 @@ def _leaves(error: BaseException) -> Iterator[BaseException]:
 
 @contextmanager
 def limited(seconds: float, waiting: list[trio.CancelScope], limit: int) -> Iterator[None]:
-    """Cancels the body after ``seconds``, or when it is the oldest of more than ``limit`` scopes in
-    ``waiting``. This keeps idle connections from blocking new ones."""
+    """Cancels the ``with`` block after ``seconds``, or earlier to make room for a newer block.
+
+    ``waiting`` is shared by all such blocks, and lists those in progress. If it grows beyond
+    ``limit``, the oldest is cancelled. Servers use this so that idle connections can't block new
+    ones.
+    """
     with trio.move_on_after(seconds) as scope:
         waiting.append(scope)
         if len(waiting) > limit:

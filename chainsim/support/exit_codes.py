@@ -46,7 +46,8 @@ class Refused(Exception):
 
 @contextmanager
 def writing(target: object) -> Iterator[None]:
-    """Turns an ``OSError`` into ``Refused``: "can't write" its file or else ``target``, and why."""
+    """Turns an ``OSError`` in the block into ``Refused``: "can't write FILE: REASON". ``target``
+    stands in for the file if the error names none."""
     try:
         yield
     except OSError as error:
@@ -55,7 +56,8 @@ def writing(target: object) -> Iterator[None]:
 
 
 def require_real_nodes() -> None:
-    """Raises ``Refused`` on Windows. Real nodes rely on the locks, signals and fsync of POSIX.
+    """Raises ``Refused`` on Windows. *Real nodes*, which are operating-system processes instead of
+    simulated ones, rely on the locks, signals and fsync of POSIX.
 
     This concerns ``--real``, ``deploy``, ``node``, ``submit``, ``collect``, ``calibrate`` and
     ``Party``.
@@ -68,7 +70,7 @@ def require_real_nodes() -> None:
 
 
 class Interrupted(Exception):
-    """Raised by a progress callback to stop a run or a sweep cleanly."""
+    """Raised by a progress callback to stop a run or a sweep (a series of runs) cleanly."""
 
 
 _PRECEDENCE: Final = (
@@ -84,5 +86,5 @@ _PRECEDENCE: Final = (
 
 def decisive(codes: Iterable[ExitCode]) -> ExitCode:
     """Returns the exit code with the highest precedence, or ``OK`` if there is none."""
-    found = set(codes)
-    return next((code for code in _PRECEDENCE if code in found), ExitCode.OK)
+    given = set(codes)
+    return next((code for code in _PRECEDENCE if code in given), ExitCode.OK)

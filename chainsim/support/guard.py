@@ -1,8 +1,12 @@
-"""The guard around a user's ``Node``, ``Check`` and ``Attack``, and around their import.
+"""Protects a run from mistakes in the user's own code, such as a protocol, a check or an attack.
 
-It keeps prints out of results, ends endless loops, and turns ``sys.exit`` into an error. It catches
-mistakes, and is no sandbox. A call may use 10 CPU seconds, or as many as ``CHAINSIM_EXEC_TIMEOUT``
-says. A bare ``except:`` in the user's code defeats that limit.
+``Guard.call`` wraps each call of a user's ``Node``, ``Check`` or ``Attack``, and the import of its
+module. It sends prints to standard error, ends endless loops, and turns ``sys.exit`` into an error.
+The functions below it make a user's exception fit to be pickled, so that a worker process can
+report it.
+
+The guard catches mistakes, and is no sandbox. A call may use 10 CPU seconds, or as many as
+``CHAINSIM_EXEC_TIMEOUT`` says. A bare ``except:`` in the user's code defeats that limit.
 """
 
 from __future__ import annotations
@@ -32,10 +36,12 @@ MIN_IMPORT_S: Final = 3.0
 
 
 class EndlessHandler(BaseException):
-    """Raised inside a handler. It is no ``Exception``, so that the handler doesn't catch it."""
+    """Raised inside a user's function that has exceeded its CPU time. It is not an ``Exception``,
+    so that the user's ``except Exception`` doesn't catch it."""
 
     def restore_lines(self) -> None:
-        """Repair the traceback. The jump at a loop's end may have no line, so it gets the last."""
+        """Fill in the line numbers that the traceback lacks. The signal may arrive at the jump that
+        ends a loop, which has no line number; such an entry gets the preceding line."""
         outer = self.__traceback__
         while outer and (entry := outer.tb_next):
             if entry.tb_lineno in (None, -1):
@@ -48,15 +54,18 @@ class EndlessHandler(BaseException):
 
 
 class EndlessLoop(Exception):
-    """Ends a run whose code has used CPU time for long while virtual time stood still."""
+    """The ordinary exception that replaces ``EndlessHandler`` outside the user's code. It ends a
+    run whose code kept computing while virtual time stood still."""
 
 
 class StandIn(Exception):
-    """Replaces a user's exception that can't be passed on. A subclass has the original's name."""
+    """Replaces a user's exception that can't be pickled or raised again. Each instance belongs to a
+    new subclass with the name of the original's class."""
 
 
 def timeout_s() -> float:
-    """The time that a user's code may take for one event. Raises ``Refused``."""
+    """Return the CPU time that a user's code may take for one event. Raises ``Refused`` if the
+    environment variable is invalid."""
     text = os.environ.get(TIMEOUT_VARIABLE, str(TIMEOUT_S))
     with suppress(ValueError):
         if float(text) > 0:
@@ -71,7 +80,8 @@ class Guard:
     def __init__(
         self, progress: Callable[[], int] = int, *, min_s: float = 0, is_timed: bool = True
     ) -> None:
-        """The block gets its time again whenever the result of ``progress`` has changed."""
+        """``progress`` returns a counter, by default a constant. If it has changed when the time is
+        up, the timer starts again. ``min_s`` is a lower bound on the time limit."""
         self._progress: Final = progress
         self._last = progress()
         self._limit_s: Final = min(max(timeout_s(), min_s), 1e6)  # the timer refuses infinity
@@ -147,8 +157,11 @@ def raise_if_stop(error: BaseException) -> None:
 
 
 def make_portable(error: Exception, attributes: dict[str, object]) -> None:
-    """Give ``error`` the ``attributes``. If it wouldn't reach another process intact, let it arrive
-    there as a ``StandIn``; callers in this process can still catch its own type."""
+    """Set ``attributes`` on ``error``, and make sure that it can be sent to another process.
+
+    If pickling would fail or change it, it gets a ``__reduce_ex__`` that unpickles as a
+    ``StandIn``. Callers in this process can still catch its own type.
+    """
     vars(error).update(attributes)
     with suppress(Exception):  # pickling runs the author's code, which may raise anything
         copy = pickle.loads(pickle.dumps(error))
@@ -161,8 +174,9 @@ def make_portable(error: Exception, attributes: dict[str, object]) -> None:
 def outgoing(error: BaseException) -> BaseException:
     """The exception to send to another process: ``error``, or its ``StandIn`` if it needs one.
 
-    Importing dask registers a reducer for every type of exception, which pickle prefers to the
-    recipe of ``make_portable``. The stand-in's type is new, and so has no such reducer.
+    Importing dask registers a pickling function for every existing type of exception, which pickle
+    prefers to the ``__reduce_ex__`` that ``make_portable`` sets. The stand-in's type is new, and so
+    has no such function.
     """
     if (reduce := vars(error).get("__reduce_ex__")) is None:
         return error
@@ -173,6 +187,8 @@ def outgoing(error: BaseException) -> BaseException:
 
 
 def _stand_in(name: str, text: str) -> Exception:
+    """Create a ``StandIn`` with the message ``text``, whose class is called ``name``."""
+
     def recipe(self: Exception) -> tuple[object, ...]:  # no process can import the new class
         return _stand_in, (name, text), vars(self)
 
@@ -197,13 +213,14 @@ def _text_of(error: BaseException) -> str:
 
 
 def _import(resolve: Callable[[str, str], Any], name: str, kind: str) -> Any:
+    """Import a user's class or function by calling ``resolve(name, kind)`` under a guard."""
     try:
         return Guard(min_s=MIN_IMPORT_S).call(resolve, name, kind)
     except (StandIn, EndlessLoop) as error:
-        # Validation would go on after a ``ConfigurationError``, and run the module several times.
-        last = [it for it in traceback.extract_tb(error.__traceback__) if it.filename != __file__][
-            -1
-        ]
+        # This is a ``Refused``, because the scenario's validation would continue after a
+        # ``ConfigurationError``, and import the faulty module several times.
+        frames = traceback.extract_tb(error.__traceback__)
+        last = [frame for frame in frames if frame.filename != __file__][-1]
         what = f"{type(error).__name__}: {error} ({last.filename}, line {last.lineno})"
         raise Refused(f"can't import the {kind} {name}: it raised {what}") from error
 

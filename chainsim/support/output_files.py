@@ -1,8 +1,9 @@
-"""Writes output files whole or not at all, so that a full disk keeps the earlier file.
+"""Writes output files atomically, so that a failed write (a full disk) keeps the earlier file.
 
-The content goes to a hidden draft beside the target, which is then renamed. The result is otherwise
-that of a plain write: links are followed, a file keeps its owner and permissions, and a read-only
-file is refused. Pipes, devices and files in a read-only folder can only be written in place.
+The content goes to a *draft*, a hidden temporary file beside the target, which is then renamed. The
+result is otherwise that of a plain write: links are followed, a file keeps its owner and
+permissions, and a read-only file is refused. Pipes, devices and files in a read-only folder can
+only be written in place.
 
 Nothing is synced. State that must survive a power cut uses ``chainsim.processes.files``.
 """
@@ -84,21 +85,23 @@ def replacing(target: Path) -> Iterator[Path]:
         yield draft
         if not file.exists():
             rename_patiently(draft.replace, file)
-        elif not _take_place(draft, file):
+        elif not _take_place(draft, file):  # renaming won't do, so overwrite the file in place
             content = draft.read_bytes()
             draft.unlink()  # frees the space that the content needs
             target.write_bytes(content)
 
 
 def require_writable_folder(folder: Path) -> None:
-    """Raises ``OSError`` if no file can be made in ``folder``. On Windows, ``tempfile`` would take
-    the refusal for a clash of names, and try billions of others."""
+    """Raises ``OSError`` if no file can be created in ``folder``."""
+    # On Windows, ``tempfile`` would take a refusal for a clash of names, and try billions of
+    # others.
     with _draft(folder, _PRIVATE_MODE, folder):
         pass
 
 
 def _replaceable_file(target: Path) -> Path | None:
-    """The path to which the links of ``target`` lead; None if it must be opened in place."""
+    """Returns the path to which ``target`` leads after following symbolic links, or None if a
+    rename can't replace it and it must be written in place."""
     with suppress(FileNotFoundError):
         if not stat.S_ISREG(target.stat().st_mode) or not os.access(target, os.W_OK):
             return None
@@ -147,7 +150,8 @@ def _draft(folder: Path, mode: int, target: Path) -> Iterator[Path]:
 
 @contextmanager
 def _naming(target: Path, draft: Path) -> Iterator[None]:
-    """Makes an ``OSError`` name ``target`` if it names the draft or no file."""
+    """Puts ``target`` into an ``OSError`` of the block that names the draft or no file, because the
+    user doesn't know the draft."""
     try:
         yield
     except OSError as error:
@@ -157,6 +161,7 @@ def _naming(target: Path, draft: Path) -> Iterator[None]:
 
 
 def ended_in_error(folder: Path) -> str:
-    """The reason for a run's missing files, if an exception ended it; otherwise empty."""
+    """Returns a message that explains missing files in a run's ``folder`` if an exception ended the
+    run, and otherwise an empty string."""
     file = folder / "traceback.txt"
     return f"the run ended with an error; see {file}" if file.is_file() else ""

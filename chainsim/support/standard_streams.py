@@ -1,8 +1,9 @@
 """Keeps a closed or failing standard stream from changing what a process does.
 
 A stream may be closed from the start (``2>&-``), lose its reader or its terminal, or fill its disk.
-A write then raises nothing, whether it comes from chainsim, a library or a user's protocol. Only
-output that was meant to be kept, but was not, is an error: see ``take_output_error``.
+After ``protect()``, a write to such a stream raises nothing, whether it comes from chainsim, a
+library or a user's protocol. If output was lost although it still had a destination, as on a full
+disk, ``take_output_error`` reports that afterwards.
 """
 
 from __future__ import annotations
@@ -43,8 +44,8 @@ def protect() -> None:
 
 
 def take_output_error() -> OSError | None:
-    """Flushes standard output, and returns the error by which any of it was lost since the last
-    call, such as a full disk. A reader that has gone away is no such error."""
+    """Flushes standard output. Returns the latest error since the previous call that lost output,
+    such as a full disk, or else None. A reader that has gone away doesn't count as an error."""
     sys.stdout.flush()
     buffer = getattr(sys.stdout, "buffer", None)
     file = getattr(buffer, "raw", buffer)
@@ -95,7 +96,7 @@ class _TolerantFile(io.FileIO):
     def __init__(self, descriptor: int) -> None:
         super().__init__(descriptor, "w", closefd=False)
         self.error: OSError | None = None
-        """The latest error that lost output which a file or a reader expected."""
+        """The latest write error, other than the loss of the reader."""
 
     def isatty(self) -> bool:
         return is_terminal(self.fileno())

@@ -1,8 +1,10 @@
-"""Ends work early, at a time limit or on a signal.
+"""Ends long work, such as a search over many runs, early: at a time limit or on a signal.
 
-Work has one deadline. ``time_limit`` sets it for a block, Ctrl-C brings it forward to the present,
-and ``grace`` extends it for saving results. After the deadline, ``checkpoint`` raises
-``Abandoned``. An abandoned run has no result, so no result depends on the real clock.
+The current context has one deadline in real time. ``time_limit`` sets it for a ``with`` block,
+Ctrl-C brings it forward to the present, and ``grace`` extends it for saving results. The work calls
+``checkpoint`` regularly (this has nothing to do with PBFT's checkpoints), which raises
+``Abandoned`` after the deadline. An abandoned run has no result, so no result depends on the real
+clock.
 
 In a ``terminable`` block, SIGTERM and SIGHUP raise ``SystemExit`` at once. As the stack unwinds,
 the owner of each child process or unfinished folder removes it. On Windows, Ctrl-Break does so.
@@ -66,7 +68,7 @@ def grace() -> AbstractContextManager[None]:
 
 
 def interruption() -> AbstractContextManager[None]:
-    """Let ``interrupt`` move the deadline only for the rest of a block."""
+    """Confine the effect of ``interrupt`` to a block: afterwards, the deadline is as before."""
     return _set(_interrupted_s, inf)
 
 
@@ -83,14 +85,16 @@ def termination_signals() -> tuple[signal.Signals, ...]:
 
 @contextmanager
 def terminable(before_exit: Callable[[], None] = lambda: None) -> Iterator[None]:
-    """Make the ``termination_signals`` raise ``SystemExit`` with 128 plus their number."""
+    """Make the ``termination_signals`` raise ``SystemExit`` in a block, with 128 plus their number
+    as the exit code. ``before_exit`` is called first."""
     raised_s = -inf
     usual_hook = sys.unraisablehook
     retries: list[threading.Timer] = []
 
     def terminate(number: int, _frame: FrameType | None) -> None:
         nonlocal raised_s
-        # A closing terminal and ``timeout`` both signal twice, which must not cut the cleanup.
+        # A closing terminal and the command ``timeout`` both signal twice. The second signal must
+        # not interrupt the cleanup.
         if _now_s() - raised_s >= CLEANUP_S:
             raised_s = _now_s()
             _terminated_by.set(number)
@@ -110,28 +114,30 @@ def terminable(before_exit: Callable[[], None] = lambda: None) -> Iterator[None]
         retries.append(retry)
         retry.start()
 
-    before = {}
+    old_handlers = {}
     with _set(_terminated_by, None):
         try:
             if threading.current_thread() is threading.main_thread():
                 sys.unraisablehook = on_unraisable
                 for number in termination_signals():
-                    before[number] = signal.signal(number, terminate)
+                    old_handlers[number] = signal.signal(number, terminate)
             yield
         finally:
             for retry in retries:
                 retry.cancel()
             if sys.unraisablehook is on_unraisable:
                 sys.unraisablehook = usual_hook
-            for number, handler in before.items():
-                # A dashboard that has lost its terminal ignores SIGHUP for good.
+            for number, handler in old_handlers.items():
+                # Keep a handler that the block has changed: a dashboard that has lost its terminal
+                # ignores SIGHUP from then on.
                 if signal.getsignal(number) is terminate:
                     signal.signal(number, handler)
             raise_if_terminated()
 
 
 def raise_if_terminated() -> None:
-    """Repeat the exit of ``terminable``, which other code may have caught or replaced."""
+    """Raise ``SystemExit`` if a termination signal has arrived in a ``terminable`` block. Other
+    code may have caught or replaced the first ``SystemExit``."""
     if (number := _terminated_by.get()) is not None:
         raise SystemExit(128 + number)
 
@@ -157,7 +163,7 @@ def is_interrupted() -> bool:
 
 
 def left_s() -> float:
-    """The time until the deadline; infinite if there is none, and negative after it."""
+    """Return the seconds until the deadline: infinite if there is none, and negative after it."""
     return min(_limit_s.get(), _interrupted_s.get()) + _grace_s.get() - _now_s()
 
 
@@ -200,7 +206,8 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
 def signals_postponed() -> Iterator[None]:
     """Postpone Ctrl-C, SIGTERM and SIGHUP, for a short step that must not be cut."""
     numbers = (signal.SIGINT, signals.TERMINATE, *signals.HANG_UP)
-    # These end from right to left: the handlers return, the signals are repeated, and then arrive.
+    # The contexts exit from right to left: the old handlers are restored, the postponed signals are
+    # raised again, and finally they are unblocked and arrive.
     with signals.blocked(*numbers), ExitStack() as repeats, ExitStack() as handlers:
 
         def postpone(number: int, _frame: FrameType | None) -> None:

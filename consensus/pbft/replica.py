@@ -1,6 +1,8 @@
 """The PBFT replica: wires its components to message types and timers.
 
-See ``consensus/pbft/__init__.py`` for where each rule lives.
+The replica has no protocol logic of its own. Its components share their state through a ``Core``.
+``consensus/pbft/__init__.py`` says which component implements which rule; the rules are numbered in
+the package's README.
 """
 
 from __future__ import annotations
@@ -78,6 +80,7 @@ class Replica(replica.Replica):
         core.catch_up = CatchUp(core)
         core.timeouts = Timeouts(core)
         self.count: Final = Tally(core).count
+        """A fast path for votes that can't complete a quorum, which bypasses the handlers."""
         super().__init__(
             core,
             messages={
@@ -90,6 +93,7 @@ class Replica(replica.Replica):
                 FetchBatch: core.entrance.on_fetch_batch,
                 BatchReply: core.entrance.on_batch,
             },
+            # A timer's key is a tuple that begins with its name.
             timers={
                 BATCH[0]: core.proposer.batch_timer_fired,
                 PACE[0]: core.proposer.pace_timer_fired,
@@ -103,7 +107,7 @@ class Replica(replica.Replica):
         boot(self.core, event)
 
     def promises(self) -> Promises:
-        """The state that a boot must restore once the writes so far are durable."""
+        """The state that a restart must restore, once all writes so far have reached the disk."""
         return invariants.promises(self.core)
 
     def violations(self, timers: Collection[TimerKey]) -> Iterable[str]:
@@ -111,6 +115,7 @@ class Replica(replica.Replica):
         return () if self.core.halted else invariants.violations(self.core, timers)
 
     def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
+        """The size limits that the replica's pools, caches and indexes must respect."""
         return *super().containers(ledger), *containers.bounds(self.core, ledger)
 
     def on_executed(self, event: Executed) -> None:
@@ -130,6 +135,7 @@ class Replica(replica.Replica):
         }
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
+        """Describe the internal state for display, in about ``most`` (label, text) rows."""
         return inside(self.core, most)
 
     def waits_for(self) -> str:

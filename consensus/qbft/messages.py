@@ -1,5 +1,9 @@
-"""QBFT's own messages, and the proof of a decision. In all of them ``view`` is the round and
-``sequence`` the height."""
+"""QBFT's own messages, and the proof of a decision.
+
+Fields have PBFT's names: ``view`` is the round, and ``sequence`` the height. A message's ``body()``
+returns the fields that are signed, and ``uncovered`` describes any attached data that is not. Rule
+numbers refer to ``consensus/qbft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +67,7 @@ class RoundChange(Message, frozen=True, dict=True, tag="round-change"):
 
 class Proposal(messages.Proposal, frozen=True, dict=True, tag="proposal"):
     """The proposer's block for this round. After round 0, ``changes`` and ``prepares`` justify it
-    (rule 9); they prove themselves, so the signature doesn't cover them."""
+    (rule 9). Those carry their own signatures, so the proposer's doesn't cover them."""
 
     TYPE: ClassVar[str] = "proposal"
 

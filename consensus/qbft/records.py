@@ -1,7 +1,8 @@
-"""QBFT's vote log records, each persisted before the message that it protects (rule 12).
+"""The records that a QBFT replica writes to disk, so that it can't contradict itself after a crash.
 
-Own PREPAREs and COMMITs are not written: they follow from an accepted proposal and from what is
-prepared, and signing them again gives the same statement.
+Each is written before the message that depends on it is sent (rule 12 in ``README.md``). The
+replica's own PREPAREs and COMMITs are not written: they follow from the accepted proposal and the
+prepared block, and signing them again gives the same votes.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ class RoundChangeRecord(msgspec.Struct, frozen=True, tag="round-change"):
 
 
 class DecidedRecord(msgspec.Struct, frozen=True, tag="decided"):
-    """Marks all heights up to ``sequence`` as decided, and their votes as compacted away."""
+    """Marks all heights up to ``sequence`` as decided; their records were removed from the log."""
 
     sequence: Sequence
 

@@ -36,5 +36,6 @@ snapshots are sent. A leader whose disk has stalled stays, as long as a majority
 the entries; etcd's leader waits for its own disk, and is replaced.
 
 ``log`` is the durable state, ``replica`` routes events, ``messages`` has the wire format, and
-``claims`` states the steps of this argument for the checks (rule 19).
+``claims`` reports the steps of the safety argument, so that a run's checks can verify them (rule
+19).
 """

@@ -1,4 +1,10 @@
-"""Leader election with pre-vote (rules 4 to 8; the paper's sections 5.2 and 5.4.1)."""
+"""Raft's leader election (sections 5.2 and 5.4.1 of the Raft paper), with pre-vote.
+
+In a *pre-vote*, a validator first asks whether it would win, and raises its term only if a majority
+says yes. In messages, ``view`` is the term, and ``sequence`` the index of the candidate's last
+entry. Rule numbers refer to ``consensus/raft/README.md``. ``claims.voted`` reports a vote to the
+simulator's checks.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +40,7 @@ class Election:
         self._ask(Role.CANDIDATE)
 
     def _ask(self, role: Role) -> None:
+        """Take ``role``, ask all peers for their vote or pre-vote, and count this validator's."""
         core, last, pre_vote = self._core, self._log.last, role is Role.PRE_CANDIDATE
         core.await_leader(role)
         self.votes = set()

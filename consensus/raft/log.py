@@ -1,4 +1,9 @@
-"""A validator's durable state: its term, its vote and its entries (rules 3 and 17)."""
+"""The state that a Raft validator keeps on disk: its term, its vote and its log entries.
+
+The validator does no I/O itself. It emits a ``Persist`` effect for each change, and gets the stored
+records back in the ``Boot`` event after a restart. Rule numbers refer to
+``consensus/raft/README.md`` (here, rules 3 and 17).
+"""
 
 from __future__ import annotations
 
@@ -58,6 +63,7 @@ class Log:
             self._emit(Persist("log", entry))
 
     def restore(self, boot: Boot) -> None:
+        """Rebuild the state from the records on disk, in the order in which they were written."""
         for record in boot.log:
             if isinstance(record, TermAndVote):
                 self.term, self.voted_for = record.term, record.voted_for
@@ -65,7 +71,8 @@ class Log:
                 self.entries[record.index :] = [record]
 
     def repair(self, boot: Boot) -> None:
-        """Recover the term and entries lost in a torn write from the stored blocks (rule 17)."""
+        """Recover a term and entries that a torn (partly completed) write has lost, from the
+        executed blocks, which are stored separately (rule 17)."""
         if boot.blocks and (term := boot.blocks[-1].certificate.view) > self.term:
             self.set_term_and_vote(term, "")
         for block in boot.blocks:

@@ -1,4 +1,9 @@
-"""Raft's messages (the paper's figure 2). They name the term ``view``, as all protocols do."""
+"""Raft's messages, as in figure 2 of the Raft paper.
+
+All protocols here share PBFT's field names, so the term is called ``view``, and a log index
+``sequence``. ``body()`` returns the fields that a signature covers. Rule numbers refer to
+``consensus/raft/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -10,8 +15,8 @@ from consensus.types import Sequence, View
 
 
 class Rpc(Message, frozen=True, dict=True):
-    """Base class of Raft's messages. The signature stands for an authenticated connection, so it
-    costs no CPU time."""
+    """Base class of Raft's messages. Raft signs nothing; the signature only models an authenticated
+    connection, so it costs no simulated CPU time."""
 
     view: View
     """The sender's current term; in a granted pre-vote, the candidate's."""
@@ -53,8 +58,8 @@ class AppendEntries(Rpc, frozen=True, dict=True, kw_only=True, tag="append-entri
 
     TYPE: ClassVar[str] = "append-entries"
     WAITS_FOR_DISK: ClassVar[bool] = False
-    """AppendEntries needs no pending write: the term was durable before the votes were requested,
-    and the commit index counts only durable copies (rule 3)."""
+    """This message may be sent before the leader's pending disk writes finish: the term was durable
+    before the votes were requested, and the commit index counts only durable copies (rule 3)."""
 
     previous_term: View
     """The term of the entry at ``sequence``."""

@@ -4,7 +4,7 @@ To add one:
 
 1. Write a file with an ``Attack``, and a row in ``ATTACKS``.
 2. In ``scenarios.faults.client``, add a ``ClientFault`` with that name as its tag to ``FAMILY``.
-   Sweeps then draw it.
+   ``chainsim explore`` then includes it among its random faults.
 3. In ``tests/simulation/attacks/test_hostile_clients.py``, test that honest clients are served
    meanwhile, and that the attack succeeds without the guard that stops it.
 """

@@ -1,4 +1,9 @@
-"""``malformed``: requests that no honest client would send, and messages that aren't a client's."""
+"""``malformed``: requests that no honest client would send, and messages that aren't a client's.
+
+This is one of the attacks of a Byzantine client. Each function below spoils a valid request in one
+way. ``attacker.draws`` is the seeded source of random numbers, and ``attacker.purse`` has the
+attacker's account and other parties' accounts.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,8 @@ from consensus.messages import Commit, CoSignature, Message, Reply, Request, sig
 from nodes.hostile_clients.base import Attack, ClientAttacker
 
 ODD_NUMBERS: Final = (0, -1, (1 << 62) + 1, (1 << 63) - 1)
-"""Invalid request numbers. The largest valid one is omitted: it would exhaust the window."""
+"""Invalid request numbers. The largest valid number is not tried, because it would leave the client
+no numbers for later requests."""
 
 
 def _garbage(attacker: ClientAttacker, request: Request) -> Request:
@@ -31,10 +37,10 @@ def _too_long(attacker: ClientAttacker, request: Request) -> Request:
 
 def _too_many_cosigners(attacker: ClientAttacker, request: Request) -> Request:
     """Add about a thousand valid co-signatures, each of which would cost a verification."""
-    times, own = 16 * MAX_COSIGNATURES, (attacker.party, attacker.signer.public_key)
-    request = replace(request, cosignatures=(CoSignature(*own, b""),) * times)
+    times, identity = 16 * MAX_COSIGNATURES, (attacker.party, attacker.signer.public_key)
+    request = replace(request, cosignatures=(CoSignature(*identity, b""),) * times)
     signature = attacker.signer.sign(request.signing_bytes)
-    return replace(request, cosignatures=(CoSignature(*own, signature),) * times)
+    return replace(request, cosignatures=(CoSignature(*identity, signature),) * times)
 
 
 def _odd_number(attacker: ClientAttacker, request: Request) -> Request:
@@ -75,7 +81,7 @@ SHAPES: Final[tuple[Callable[[ClientAttacker, Request], Message], ...]] = (
 class Malformed(Attack):
     """Each step malforms a payment in one of eight ways and then signs it.
 
-    Any that gets ordered has no effect but a receipt with an envelope error code.
+    If such a request gets into a block, its only effect is a receipt with an error code.
     """
 
     def act(self) -> list[Effect]:
@@ -84,6 +90,6 @@ class Malformed(Attack):
         operation = attacker.transfer(
             purse.account or "a", attacker.draws.pick(purse.others or ("b",))
         )
-        request = attacker.request(self.claim(), operation)
+        request = attacker.request(self.claim(), operation)  # claim() takes the next request number
         spoilt = attacker.draws.pick(SHAPES)(attacker, request)
         return self.to_all(signed(spoilt, attacker.signer))

@@ -1,4 +1,8 @@
-"""``replay``: sends old requests again."""
+"""``replay``: sends old requests again.
+
+This is an attack of a Byzantine client, which tests that no request is executed twice. ``act`` is
+called periodically, for one *step* of the attack.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from consensus.messages import Request
 from nodes.hostile_clients.base import Attack, ClientAttacker
 
 FRESH_PPM: Final = 200_000
-"""Probability that a step sends a new payment instead of a replay."""
+"""Probability, in parts per million, that a step sends a new payment instead of a replay."""
 MAX_REMEMBERED: Final = 32
 """Number of recent requests kept for replay."""
 
@@ -20,11 +24,13 @@ class Replay(Attack):
     byte for byte to every validator."""
 
     def __init__(self, attacker: ClientAttacker, claim: Callable[[], int]) -> None:
+        """``claim`` reserves and returns the client's next request number."""
         super().__init__(attacker, claim)
         self._sent: list[Request] = []
 
     def act(self) -> list[Effect]:
         draws = self.attacker.draws
+        # A step is innocent if an honest client could have made it.
         self.innocent = not self._sent or draws.chance(FRESH_PPM)
         if self.innocent:
             target = self.attacker.draws.pick(self.attacker.purse.others)

@@ -1,4 +1,9 @@
-"""``wrong-signature``: spends others' money with invalid signatures."""
+"""``wrong-signature``: spends others' money with invalid signatures.
+
+This is one of the attacks of a Byzantine client. Each function below forges a request to pay from
+an account of ``owner``, the victim. ``attacker.draws`` is the seeded source of random numbers, and
+``attacker.purse`` has the attacker's account and the victims' accounts.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,8 @@ from nodes.hostile_clients.base import Attack, ClientAttacker
 
 
 def _in_anothers_name(attacker: ClientAttacker, request: Request, owner: str) -> Request:
-    """Sign in the owner's name with the attacker's key; only the ledger notices (rule 3)."""
+    """Sign in the owner's name with the attacker's key. The signature is valid for that key, so
+    only the ledger notices that the key isn't the owner's."""
     return attacker.sign(replace(request, sender=owner))
 
 
@@ -60,6 +66,6 @@ class WrongSignature(Attack):
         purse = attacker.purse
         victim = attacker.draws.below(len(purse.others))
         operation = attacker.transfer(purse.others[victim], purse.account)
-        request = attacker.request(self.claim(), operation)
+        request = attacker.request(self.claim(), operation)  # claim() takes the next request number
         forge = attacker.draws.pick(FORGERIES)
         return self.to_all(forge(attacker, request, purse.owners[victim]))

@@ -1,7 +1,8 @@
-"""The versions of the ledger's rules. A chain starts with that of its genesis.
+"""The versions of the rules by which the ledger executes transactions.
 
-A released version never changes, so a change to how blocks execute needs a later one. The
-package's README says what each version changed.
+A chain starts with the version that its genesis (its initial state) names. Stored chains must
+replay to the same state, so a released version never changes, and any change to how blocks execute
+needs a new one. The package's README says what each version changed.
 """
 
 from __future__ import annotations

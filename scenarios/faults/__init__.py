@@ -2,17 +2,19 @@
 
 To add a fault:
 
-1. Write a subclass of ``Fault`` with ``tag="KIND"`` in the module of its family, and add it to that
-   module's ``FAMILY``. Give it a line in ``EXAMPLES`` in
-   ``scenarios.loading.stage1_read.fault_line``. If it affects a run before it begins, say so in
-   ``chainsim.runs.paired_runs.branching``. Set ``STEADY`` only if it neither counts, collects nor
-   draws on an idle network, because idle time is then skipped.
-2. Let ``primitives()`` return its basic actions. If none fits, add one to ``primitives``, carry it
-   out in ``chainsim.simulation.faults``, and count its effects in the fault's ``Touched``.
-3. Add its generator to ``DRAWERS`` in ``chainsim.explore.generate.faults.single_faults``, or a
-   reason to
-   ``NO_DRAWER``. Clock faults go into ``rare_faults``, and changes of validators into
-   ``reconfiguration``. A new generator changes what each seed draws.
+1. Write a subclass of ``Fault`` with ``tag="KIND"`` in the module for its family, such as
+   ``network``, and add it to that module's ``FAMILY``. Give it a line in ``EXAMPLES`` in
+   ``scenarios.loading.stage1_read.fault_line``. If it affects a run before its own start time, say
+   so in ``chainsim.runs.paired_runs.branching``. ``STEADY`` lets the simulator skip idle time while
+   the fault is active; set it only if the fault doesn't count or collect messages, or make random
+   choices, on an idle network.
+2. Let ``primitives()`` return the basic actions that the simulator performs for it. If none fits,
+   add one to ``primitives``, carry it out in ``chainsim.simulation.faults``, and count its effects
+   in the fault's ``Touched`` counters.
+3. For the random search, add a function that generates the fault to ``DRAWERS`` in
+   ``chainsim.explore.generate.faults.single_faults``, or a reason for none to ``NO_DRAWER``.
+   Clock faults go into ``rare_faults``, and changes of validators into ``reconfiguration``. A new
+   generator changes the faults that each seed produces.
 4. Add a row to ``DISTURBANCES`` in ``tests/simulation/faults/disturbances.py``, and an invalid
    example to ``tests/wrong_scenarios/faults.toml``. If it can leave a validator alone in a view
    change, add it to ``ALONE`` in ``test_faults_heal.py``.

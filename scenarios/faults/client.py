@@ -1,7 +1,11 @@
 """Attacks by clients: ``double-spend``, ``flood``, ``malformed`` and others.
 
-The attack runs alongside the party's honest client and uses only that party's key. An attacking
-party has no other workload in the scenario.
+Each class is one ``kind`` of a scenario's ``[[faults]]``; ``nodes.hostile_clients`` carries it out.
+The attack runs alongside the honest client of a party (an institution or investor), and uses only
+that party's key. An attacking party has no other workload in the scenario.
+
+``PHRASE`` describes the fault in reports. With ``SUDDEN``, they give only its start, not its
+duration.
 """
 
 from __future__ import annotations
@@ -28,7 +32,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
     """The validators that receive the requests. Left out: all, or the attack's own choice."""
 
     def check(self) -> None:
-        if HOUR_US // self.rate < FASTEST_US:
+        if HOUR_US // self.rate < FASTEST_US:  # a rate counts steps per hour
             raise ValueError("the field `rate` must be at most 10000/s")
 
     def primitives(self) -> tuple[Primitive, ...]:

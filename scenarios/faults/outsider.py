@@ -1,4 +1,8 @@
-"""A node outside the validator set proposes and votes, under its own name or a member's."""
+"""A node outside the validator set proposes and votes, under its own name or a member's.
+
+This module declares the fault ``outsider`` of a scenario's ``[[faults]]``. The docstrings of the
+class and its field are the text of the user's manual.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +26,9 @@ class Outsider(Fault, frozen=True, kw_only=True, tag="outsider"):
     and ``forged-request`` for a request with an invalid signature.
     """
 
-    PHRASE = "an outsider tried to propose entries and to vote"
-    STEADY = True
-    WHY_NO_SITES = "hits no site"
+    PHRASE = "an outsider tried to propose entries and to vote"  # for reports
+    STEADY = True  # the simulator may skip idle time while the fault is active
+    WHY_NO_SITES = "hits no site"  # the reason given for refusing the field `sites`
 
     impersonates: str | None = None
     """The validator whose name it uses, or ``primary`` for the current leader. With

@@ -1,20 +1,23 @@
 """Imports the data files of a scenario: bids, latencies, holidays, balances and transactions.
 
-``sheets`` decodes a file into rows of cells, ``formats`` parses numbers and dates, ``header`` and
-``table`` find the columns and records, and the readers in ``kinds`` convert them to scenario
-values, with units from ``amounts`` and names from ``directory``. ``totals`` accounts for the rows
-that are left out, and ``unused`` for the columns. A reader records its work in a ``FileSummary``,
-and raises ``OptionNeeded`` where an option would help; ``questions`` collects these in one message.
-``references`` and ``substitution`` insert the values before validation. They thus get the same
-checks as inline ones, and a resolved scenario no longer depends on the files.
+A scenario may name a CSV file or a spreadsheet in place of a list of values. The modules that
+import it are, in the order in which they work:
 
-Start at ``table``, and then read one reader, such as ``holdings.balances``. Each module's docstring
-has the rules for its rare cases, such as ``workbooks`` for merged cells.
+- ``decoding.sheets`` decodes a file into rows of cells, and ``formats`` parses numbers and dates.
+- ``header`` and ``table`` find the columns and records.
+- The *readers*, one for each kind of file in ``kinds``, convert the records to scenario values.
+- ``row_totals`` accounts for the rows that are left out, and ``unused`` for the columns.
+- ``references`` and ``substitution`` insert the values before validation. They thus get the same
+  checks as inline ones, and the loaded scenario doesn't depend on the files.
+
+A reader records its work in a ``FileSummary``, and raises ``OptionNeeded`` where an option would
+help; ``questions`` collects these in one message. Start at ``table``, and then read one reader,
+such as ``holdings.balances``.
 
 A misread file gives wrong figures without any alarm. So a reader that is in doubt asks a
 *question*: it refuses the file, and prints the options to add, with a "?" for each answer. A
-scenario of an older schema must still load, so most questions that came with a later schema are
-only warnings there.
+scenario that states an older ``schema`` (version of the scenario format) must still load, so it
+gets most of the newer questions only as warnings.
 """
 
 from pathlib import Path
@@ -32,7 +35,12 @@ def expand(
     report: Report | None = None,
     earlier: EarlierReading | None = None,
 ) -> tuple[list[ScenarioError], Located]:
-    """Replace file references in ``document`` with the contents of the files in ``folder``."""
+    """Replace file references in ``document`` with the contents of the files in ``folder``.
+
+    Returns the errors, and a function that adds the data file's line and column to later errors.
+    ``report`` receives summaries and warnings, and ``earlier`` collects the amounts that release
+    0.2.0 read differently.
+    """
     named = file_fields(document)
     if not named:
         return [], lambda errors: errors

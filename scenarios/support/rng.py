@@ -1,8 +1,8 @@
-"""The only module with randomness: named streams that derive from the seed.
+"""The simulator's only source of randomness: named streams that derive from a run's seed.
 
 A stream is ``random.Random`` seeded with an integer from SHA-256 of (seed, name), of which only
 ``getrandbits`` is used: the rest of that module isn't promised to be stable across versions
-of Python. Golden vectors in the tests pin its output. Streams of different names are
+of Python. Tests compare its output with stored values. Streams of different names are
 independent: drawing more from one shifts no other.
 """
 

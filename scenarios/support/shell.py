@@ -1,4 +1,7 @@
-"""The syntax of the user's shell, for printed commands and for the command of ``--exec``.
+"""Quotes and splits command lines in the syntax of the user's shell.
+
+chainsim needs this for the commands that it prints for the user to copy, and to parse the option
+``--exec``, whose value is the command line of another program.
 
 Windows has two shells, cmd and PowerShell. Words in double quotes suit both. Where no spelling
 does, as for an environment variable, the command is written for the shell that started chainsim.

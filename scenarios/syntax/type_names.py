@@ -1,4 +1,7 @@
-"""Describes the expected type of a field, for error messages."""
+"""Describes a field's msgspec type in English, for error messages such as "expected a number".
+
+The fields are those of a scenario file, so the words are TOML's: "table" and "array".
+"""
 
 from __future__ import annotations
 
@@ -31,15 +34,23 @@ def wanted(type_: inspect.Type) -> str:
         described = (type_.extra_json_schema or {}).get("description")
         return described or wanted(type_.type)
     if isinstance(type_, inspect.UnionType):
-        members = [t for t in type_.types if not isinstance(t, inspect.NoneType)]
-        kinds = [str(t.tag) for t in members if isinstance(t, inspect.StructType) and t.tag]
-        words = [_form(t) for t in members if not isinstance(t, inspect.StructType) or not t.tag]
+        members = [member for member in type_.types if not isinstance(member, inspect.NoneType)]
+        kinds = [
+            str(member.tag)
+            for member in members
+            if isinstance(member, inspect.StructType) and member.tag
+        ]
+        words = [
+            _form(member)
+            for member in members
+            if not isinstance(member, inspect.StructType) or not member.tag
+        ]
         words += [f"a table with a kind ({', '.join(kinds)})"] if kinds else []
         forms = list(dict.fromkeys(words))
         has_lists = any("," in form for form in forms)
         return (", or " if has_lists else " or ").join(forms)
     if isinstance(type_, inspect.LiteralType):
-        names = [str(v) for v in type_.values]
+        names = [str(value) for value in type_.values]
         return f"one of {', '.join(names)}" if len(names) > 1 else names[0]
     if isinstance(type_, inspect.StructType):
         return "a table"

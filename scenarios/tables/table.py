@@ -1,4 +1,4 @@
-"""Field types and the base class shared by the tables of a scenario file."""
+"""Field types and the base class shared by the TOML tables of a scenario file."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ REGULATORS: Final = (
     'a regulator is either the "licensor", which licenses exchanges, or the "registrar", which '
     "registers companies"
 )
+"""The hint for a user who gives a party a role such as "regulator", which doesn't exist."""
 
 
 def means_regulator(role: object) -> bool:

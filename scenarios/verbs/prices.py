@@ -1,4 +1,8 @@
-"""Works out the cash that a quantity of a series costs, as the ledger does in a sale."""
+"""Computes the cash price of a quantity of a *series* (one issue of a bond, bill or commodity).
+
+Scripted actions such as a sale use this to plan their payment, with the same rounding as the
+ledger. Amounts are integers in minor units, such as cents.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +21,10 @@ from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import Series
 
 PAR: Final = Decimal(100)
-"""The price of debt that states none."""
+"""The price per 100 of face value that applies if the scenario states none."""
 MAX_DEBT_PRICE: Final = 1000
 MAX_COMMODITY_PRICE: Final = 10**9
-"""The highest price that the ledger fixes, in the home currency."""
+"""The highest price of a commodity that the ledger accepts, in the market's home currency."""
 
 
 def cost(
@@ -33,10 +37,11 @@ def cost(
 ) -> Money:
     """The cash for ``quantity`` minor units of a series that are delivered on ``day``.
 
-    The price of debt is per 100 of face value, and its accrued interest is added. That of a
-    commodity is per unit, in the home currency. Both are in 10^-4.
+    For debt, ``price_e4`` is per 100 of face value, and accrued interest is added. For a commodity,
+    it is per unit, in the home currency. Both are in ten-thousandths. ``closed`` has the market's
+    weekend and holidays.
     """
-    if series.metal:
+    if series.metal:  # set for every commodity
         minor = genesis.minor_per_unit(genesis.currency)
         cash = round_half_up(Fraction(quantity * price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4))
         return Money(genesis.currency, cash)

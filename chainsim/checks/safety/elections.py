@@ -27,7 +27,8 @@ class OneLeader(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._first: dict[tuple[Sequence, View], Reached] = {}
-        """The first election of each (height, term); the height is 0 unless terms are rounds."""
+        """The first election of each (height, term). The height is 0 unless the protocol counts its
+        terms afresh for each block, as QBFT does with rounds."""
 
     def on_record(self, record: Record) -> None:
         assert isinstance(record, Reached)
@@ -40,7 +41,9 @@ class OneLeader(Check):
             self.fail_at(record, what + moment(self.context.clock, first.at_us))
 
     def empty(self) -> str:
+        """The reason why there was nothing to check, or an empty string."""
         return "" if self._first else "no election was reported"
 
     def held(self) -> str:
+        """The summary of a check that has passed."""
         return f"one leader in each of {len(self._first):,} terms"

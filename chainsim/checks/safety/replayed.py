@@ -19,7 +19,7 @@ class Replayed(ChainProperty):
 
     name = "replay-from-genesis"
     phrase = "the ledger's record does not lead to the state that validators hold"
-    doubts_ownership = True
+    doubts_ownership = True  # a violation makes it uncertain who owns what
     kind = "safety"
 
     def __init__(self, context: CheckContext) -> None:
@@ -42,27 +42,31 @@ class Replayed(ChainProperty):
     def _execute(self, ledger: Ledger, record: Executed, block: Block) -> None:
         outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
         self._time_us = outcome.time_us
-        if how := receipt_difference(outcome, block, self.shown):
-            self.fail_at(record, Text("from genesis the block gives other receipts: {}", how))
+        if difference := receipt_difference(outcome, block, self.shown):
+            self.fail_at(
+                record, Text("from genesis the block gives other receipts: {}", difference)
+            )
             return
         header = block.header
-        for what, got, wanted in (
+        for what, got, expected in (
             ("time", outcome.time_us, header.time_us),
             ("transactions root", outcome.transactions_root, header.transactions_root),
             ("receipts root", outcome.receipts_root, header.receipts_root),
             ("state root", outcome.state_root, header.state_root),
             ("reply root", outcome.reply_root, block.reply_root),
         ):
-            if got != wanted:
+            if got != expected:
                 message = Text("from genesis the block gives another {}", what)
                 self.fail_at(record, message)
                 return
 
     def empty(self) -> str:
+        """The reason why there was nothing to check, or an empty string."""
         if self._ledger is None:
             return "a chain without a genesis"
         return "" if self._ledger.height else "no block was executed"
 
     def held(self) -> str:
+        """The summary of a check that has passed."""
         assert self._ledger is not None
         return f"{self._ledger.height:,} blocks give the same receipts and roots again"

@@ -1,7 +1,13 @@
-"""The local states of each replica, and the transitions between them.
+"""The states of single replicas and their transitions, for the model checker.
 
-A transition depends only on the replica's state and the event, so it is computed once and reused in
-every global state.
+The model checker visits every state that a small PBFT network can reach within a ``Bound`` (limits
+on views, time-outs and so on). A *global* state consists of one *local* state for each honest
+replica. A transition depends only on the local state and the event, so it is computed once, by
+running the real replica, and reused in every global state.
+
+Messages are numbered, and a set of them is an integer with one bit for each. A *label* is a
+message's or state's content without signatures, by which equal ones are recognised. A *renaming*
+swaps interchangeable replicas; global states that differ only by a renaming count as one.
 """
 
 from __future__ import annotations
@@ -39,12 +45,12 @@ class MessageTable:
     def number(self, message: Message, to: tuple[str, ...]) -> int:
         """Return the message's index, adding it if its content and receivers are new."""
         label = self._labels.message(message)
-        found = self._numbers.setdefault((label, to), len(self.messages))
-        if found == len(self.messages):
+        index = self._numbers.setdefault((label, to), len(self.messages))
+        if index == len(self.messages):
             self.labels.append(label)
             self.messages.append(message)
             self.receivers.append(to)
-        return found
+        return index
 
     def named_by(self, message: NewView) -> set[Label]:
         """The labels (content without signatures) of the VIEW-CHANGEs that a NEW-VIEW cites."""
@@ -56,17 +62,21 @@ class Local:
     """One state of one replica: the events that lead to it, its sent messages and its decisions."""
 
     number: int
+    """The state's index in ``Actors.locals``."""
     owner: int
+    """The replica's index among the honest replicas."""
     parent: Local | None
     events: tuple[Event, ...]
+    """The events that lead from ``parent`` to this state."""
     outbox: dict[str, int]
     """For each receiver, a bit set of the indices of the messages sent to it."""
     facts: int
     """The index in ``Actors.facts`` of the digests that the replica prepared and executed."""
     forms: tuple[int, ...]
-    """For each symmetry renaming, the index of the renamed state, shifted to the position of its
-    new name. The sum over all replicas identifies the global state."""
+    """For each renaming, the index of the renamed state, shifted left to the ``WIDTH`` bits of the
+    replica's new name. The sum over all replicas identifies the renamed global state."""
     fault: str
+    """A violation that shows in this replica alone; empty if there is none."""
     spent: bool
     """Whether the replica has used all time-outs that the bound allows."""
     timers: tuple[str, ...]
@@ -95,12 +105,15 @@ class Actors:
         ] = {}
         """Cache of (state, offered events) -> (next state, consumed events)."""
         self._moves: Final[dict[tuple[int, int], tuple[Local, ...]]] = {}
+        """Cache of ``moves``, by (state, bit set of arriving messages)."""
         self.byzantine: Final = _mask(
             self.mail.number(m, bound.honest) for m in byzantine_messages(bound, setting)
         )
+        """The bit set of all messages that Byzantine replicas can send."""
         shipped = replace(setting, protocol=declaration_of(setting.protocol).family)
         self._inherited: Final = set(vars(ReplicaHost(bound, shipped, bound.names[0]).replica))
-        """The attributes of the shipped replica, whose state is all in its core."""
+        """The attribute names of the built-in replica, which keeps all its state in ``core``. Any
+        other attribute is state that a user's subclass has added."""
         self.start: Final = tuple(
             self._intern(ReplicaHost(bound, setting, name), None, ()) for name in bound.honest
         )
@@ -108,16 +121,17 @@ class Actors:
     # -- states -----------------------------------------------------------------------------
 
     def _intern(self, host: ReplicaHost, parent: Local | None, events: tuple[Event, ...]) -> Local:
+        """Return the ``Local`` for the current state of ``host``, creating it if it is new."""
         sent = [self.mail.number(message, to) for message, to in host.sent]
         timers = tuple(sorted(host.timers.items()))
         added = {k: v for k, v in vars(host.replica).items() if k not in self._inherited}
         replica = self.labels.replica(host.replica.core, host.pool), self.labels.added(added)
         inside = (replica, host.fired, timers, host.fault)
         key = (host.name, inside, _mask(sent))
-        found = self._by_key.get(key)
-        if found is None:
+        local = self._by_key.get(key)
+        if local is None:
             honest, receivers = self.bound.honest, self.mail.receivers
-            found = self._by_key[key] = Local(
+            local = self._by_key[key] = Local(
                 number=len(self.locals),
                 owner=honest.index(host.name),
                 parent=parent,
@@ -131,8 +145,8 @@ class Actors:
                 view=host.replica.view,
                 waits=not host.replica.active,
             )
-            self.locals.append(found)
-        return found
+            self.locals.append(local)
+        return local
 
     def _number_of(self, facts: Facts) -> int:
         key = (frozenset(facts.prepared.items()), facts.executed)
@@ -142,7 +156,8 @@ class Actors:
         return number
 
     def _forms_of(self, name: str, inside: Any, sent: Iterable[int]) -> Iterator[int]:
-        # Receivers come in proposer order, which a renaming disturbs.
+        """Yield the entries of ``Local.forms`` for the replica ``name``."""
+        # Compare the receivers as sets, because a renaming changes their order.
         outbox = frozenset((self.mail.labels[n], frozenset(self.mail.receivers[n])) for n in sent)
         state = (name, inside, outbox)
         for names in self.renamings:
@@ -173,15 +188,15 @@ class Actors:
     def moves(self, local: Local, arriving: int) -> tuple[Local, ...]:
         """The states that a replica can reach in one step, given a bit set of messages for it."""
         key = (local.number, arriving)
-        found = self._moves.get(key)
-        if found is None:
+        states = self._moves.get(key)
+        if states is None:
             after: dict[int, Local] = {}
             for step in self._possible(local, arriving):
                 reached, _ = self._step(local, step)
                 if reached is not local:
                     after[reached.number] = reached
-            found = self._moves[key] = tuple(after.values())
-        return found
+            states = self._moves[key] = tuple(after.values())
+        return states
 
     def events_between(self, local: Local, arriving: int, after: Local) -> tuple[Event, ...]:
         """The deliveries or time-outs that take a replica from state ``local`` to ``after``."""
@@ -192,18 +207,24 @@ class Actors:
         raise AssertionError("no single step connects the two states")
 
     def _possible(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
+        """Yield the events of each step that the replica can take: deliveries, then time-outs."""
         if self.bound.plain:
             yield from ((number,) for number in bits(arriving))
         else:
-            yield from self._thresholds(local, arriving)
+            yield from self._delivery_groups(local, arriving)
         if not local.spent and local.view + 1 < self.bound.views:
             for timer in local.timers:
                 yield (timer,)
 
     def _step(self, local: Local, events: tuple[Event, ...]) -> tuple[Local, tuple[Event, ...]]:
+        """Apply ``events`` to a state; return the next state and the events that were consumed.
+
+        Unless the bound is ``plain`` (one delivery per step), a group of votes is consumed only
+        until the replica reacts. If it never reacts, the state stays the same.
+        """
         key = (local.number, events)
-        found = self._steps.get(key)
-        if found is None:
+        result = self._steps.get(key)
+        if result is None:
             host = self._host(local)
             before = host.progress
             taken: list[Event] = []
@@ -214,18 +235,18 @@ class Actors:
                     break
             moved = self.bound.plain or not self._is_vote(events[0]) or host.progress > before
             reached = self._intern(host, local, tuple(taken)) if moved else local
-            found = self._steps[key] = reached, tuple(taken)
-        return found
+            result = self._steps[key] = reached, tuple(taken)
+        return result
 
     def _is_vote(self, event: Event) -> bool:
         return not isinstance(event, str) and is_vote(self.mail.messages[event])
 
-    def _thresholds(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
+    def _delivery_groups(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
         """Yield the groups of messages to deliver in one step, skipping those without effect.
 
-        Matching votes arrive together until a quorum is complete, and then again, to expose double
-        counting. A VIEW-CHANGE arrives only where it is counted, and a NEW-VIEW arrives with the
-        VIEW-CHANGEs that it names.
+        Matching votes form one group, in which each occurs twice, to expose a replica that counts a
+        vote twice. A VIEW-CHANGE arrives alone only if the replica can use it, and a NEW-VIEW
+        arrives with the VIEW-CHANGEs that it names.
         """
         votes: dict[Label, list[int]] = {}
         changes: dict[Label, int] = {}
@@ -238,8 +259,8 @@ class Actors:
                 changes[self.mail.labels[number]] = number
                 if self._counts(local, message):
                     yield (number,)
-        for several in votes.values():
-            yield (*several, *several)
+        for matching in votes.values():
+            yield (*matching, *matching)
         for number in bits(arriving):
             message = self.mail.messages[number]
             if isinstance(message, NewView):
@@ -252,8 +273,8 @@ class Actors:
         """Whether the replica can use this VIEW-CHANGE to join a later view or start its own."""
         if local.view < message.view:
             return True
-        mine = self.primary(message.view) == self.bound.honest[local.owner]
-        return mine and local.view == message.view and local.waits
+        is_primary = self.primary(message.view) == self.bound.honest[local.owner]
+        return is_primary and local.view == message.view and local.waits
 
 
 def bits(mask: int) -> Iterator[int]:

@@ -1,8 +1,10 @@
-"""Evidence files: self-contained proofs of misbehaviour, made of signed messages.
+"""Writes, reads and verifies evidence files: proofs that a validator misbehaved.
 
-A file can be verified without its run, because it names the chain, the committee's keys and the
-window. The verifier must confirm that these are authentic; the chain id is the hash of the genesis,
-which contains the first committee's keys.
+A proof consists of messages that the validator signed, such as two conflicting votes. A file can be
+verified without its run, because it contains the chain's id, the keys of the *committee* (the
+validator set) and PBFT's window size. The verifier must confirm that these are authentic; the chain
+id is the hash of the genesis, which contains the first committee's keys. An *epoch* is a period
+with one committee.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ MAX_EVIDENCE_BYTES: Final = 1 << 26
 MAX_WINDOW: Final = 1 << 20
 """Largest window accepted from a file; verifying a view change allocates that many slots."""
 
+# The two texts for ``EvidenceFile.who_can_check``.
 PUBLIC: Final = "Anybody can check this with the public keys of the committee."
 PRIVATE: Final = (
     'The signatures are "fast" ones: keyed hashes that only the simulation itself can check, and '
@@ -133,7 +136,11 @@ def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | 
 def write_evidence(
     folder: Path, proofs: Mapping[tuple[str, str], Misbehaviour | None], origin: Origin
 ) -> tuple[MisbehaviourLine, ...]:
-    """Creates ``evidence/`` and writes a file per valid proof; returns the summary entries."""
+    """Creates ``evidence/`` in a run's folder, and writes a file for each valid proof.
+
+    ``proofs`` is keyed by (culprit, kind of misbehaviour). Returns a line of the run's summary for
+    each entry, which names no file if the proof is missing or invalid.
+    """
     place = folder / EVIDENCE
     place.mkdir(exist_ok=True)
     lines = []
@@ -150,7 +157,8 @@ def write_evidence(
 
 
 def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> tuple[Path, ...]:
-    """Writes the proofs found by forensics, overwriting files of the same name."""
+    """Writes the proofs that an analysis after the run (*forensics*) has found, overwriting files
+    of the same name. Returns their paths."""
     place = folder / EVIDENCE
     place.mkdir(exist_ok=True)
     paths = []
@@ -164,7 +172,8 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
 
 
 def _protocol_field(protocol: str) -> str | msgspec.UnsetType:
-    """A file's ``protocol`` field: unset if the protocol uses PBFT's evidence rules and leaders."""
+    """Returns a file's ``protocol`` field. It stays unset if the protocol has PBFT's rules for
+    evidence and for choosing leaders."""
     declared = declaration_of(protocol)
     same = declared.evidence is declaration_of(DEFAULT).evidence and not declared.follows_leader
     return msgspec.UNSET if same else protocol
@@ -183,7 +192,8 @@ class _Head(msgspec.Struct, frozen=True):
 def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
     """Reads an evidence file and checks its integrity. Raises ``Malformed``.
 
-    ``protocol`` is the run's protocol, if known: an untrusted file must not trigger an import.
+    ``protocol`` is the run's protocol, if known. A file may name only that or a built-in one,
+    because looking up another name would import a module that the untrusted file has chosen.
     """
     try:
         if path.stat().st_size > MAX_EVIDENCE_BYTES:
@@ -211,10 +221,10 @@ def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
 
 def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     """Checks that the file's messages prove its claim, using the keys in the file."""
-    what = content.misbehaviour
-    if (what.culprit, what.kind) != (content.culprit, content.kind):
+    proof = content.misbehaviour
+    if (proof.culprit, proof.kind) != (content.culprit, content.kind):
         return Verdict(False, "the file's culprit or kind differs from that of its proof")
-    if what.first.epoch != content.epoch:
+    if proof.first.epoch != content.epoch:
         return Verdict(False, f"the messages are not of epoch {content.epoch}")
     if not content.committee or bool(content.epoch) != bool(content.committee_before):
         return Verdict(False, "the file lacks the committee of its epoch, or of the previous epoch")
@@ -230,7 +240,7 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     rules = _declared(content.protocol).evidence_rules(
         content.chain, committee, earlier, content.window, scheme.verifier()
     )
-    verdict = verify(what, rules)
+    verdict = verify(proof, rules)
     if verdict.holds and verdict.why != content.proven:
         return Verdict(False, f"the file's claim differs from what it proves: {verdict.why}")
     return verdict

@@ -1,7 +1,8 @@
 """A node's local clock: the time that it shows, and how long its timers run.
 
-A host with an exact clock has no ``Clock``. Faults change a clock's offset (``skew``, ``jump``) or
-its rate (``drift``). If a clock jumps back, its node treats the negative elapsed time as zero.
+*Virtual time* is the simulator's true time. Clock faults make a node's local time differ from it,
+by an offset (``skew``, ``jump``) or by a rate (``drift``). A node without such faults needs no
+``Clock``. If a clock jumps back, its node treats the negative elapsed time as zero.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ SLOWEST_PPM: Final = PPM // 1000
 
 
 class Pace(msgspec.Struct, frozen=True):
-    """From ``since_us`` on, a clock advances by ``rate_ppm`` millionths of the time that passes."""
+    """One drift fault: from ``since_us`` on, the clock runs at ``rate_ppm`` millionths of the true
+    speed."""
 
     since_us: int
     rate_ppm: int
@@ -33,8 +35,8 @@ class Clock:
         paces: tuple[Pace, ...] = (),
         because: tuple[Touched, ...] = (),
     ) -> None:
-        """``ahead_us`` is a fixed offset, added to the drift of ``paces``. ``because`` holds the
-        effect counters of the responsible faults."""
+        """``ahead_us`` is a fixed offset, added to the drift of ``paces``. ``because`` has a
+        counter for each fault that causes these, in which ``read`` counts the wrong readings."""
         self._ahead_us: Final = ahead_us
         self._paces: Final = paces
         self._because: Final = because
@@ -45,7 +47,8 @@ class Clock:
         """The virtual time at which ``read`` was last called."""
 
     def peek(self, now_us: int) -> int:
-        """The clock's local time at virtual time ``now_us``; negative before local time 0."""
+        """Return the local time at virtual time ``now_us``, without counting it as a reading. It
+        can be negative."""
         reading_us = now_us + self._ahead_us
         for pace in self._paces:
             reading_us += (now_us - pace.since_us) * (pace.rate_ppm - PPM) // PPM

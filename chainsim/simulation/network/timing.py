@@ -1,4 +1,7 @@
-"""The timers of ordered links. All are estimates for a service that detects dead peers quickly."""
+"""The timers of simulated TCP-like links, which retransmit lost messages and deliver in order.
+
+The values are estimates for a service that is tuned to detect dead peers quickly.
+"""
 
 from typing import Final
 
@@ -14,15 +17,17 @@ REDIAL_US: Final = 250_000
 
 
 def backoff_us(failures: int, word: int) -> int:
-    """The wait before the next attempt. It doubles with each failure, and the random ``word`` takes
-    off up to a quarter, so that attempts can't stay in step with a flapping link."""
+    """Return the wait before the next retransmission, which doubles with each failure. From the
+    second failure on, the random integer ``word`` takes off up to a quarter, so that the attempts
+    can't stay in step with a link that goes down periodically."""
     wait_us = min(MIN_BACKOFF_US << min(failures - 1, 16), MAX_BACKOFF_US)
     return wait_us - (word % (wait_us // 4) if failures > 1 else 0)
 
 
 def syn_backoff_us(_failures: int, _word: int) -> int:
-    """The wait before TCP repeats a handshake. Linux keeps the initial RTO of one second for the
-    first five attempts (``tcp_syn_linear_timeouts``), which last until ``RESET_AFTER_US``."""
+    """Return the wait before TCP repeats a handshake; the arguments are those of ``backoff_us``.
+    Linux keeps its initial time-out of one second for the first five attempts
+    (``tcp_syn_linear_timeouts``), and those last until ``RESET_AFTER_US``."""
     return MAX_BACKOFF_US
 
 

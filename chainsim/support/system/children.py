@@ -1,4 +1,4 @@
-"""Starts other programs: one that can't outlive this process, or this command again.
+"""Starts child processes that can't outlive this process, and restarts the current command.
 
 On POSIX, a child runs in the process group of a watchdog: a shell that waits on a pipe from this
 process, and kills the whole group when the pipe closes. On Windows, it runs in a job object, which
@@ -19,24 +19,25 @@ from typing import Final, NoReturn
 from chainsim.support.system.signals import keep_exit_codes_of_children
 
 MAX_WORKERS: Final = 61 if sys.platform == "win32" else sys.maxsize
-"""The size of the largest ``ProcessPoolExecutor``."""
+"""The maximum number of workers that a ``ProcessPoolExecutor`` accepts."""
 
 
 def start_tied(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
-    """Start a program with three unbuffered pipes. Returns it, and a function that kills it and its
-    descendants. Raises ``OSError``."""
+    """Start the command line ``words`` as a child that dies with this process. Its standard streams
+    are unbuffered pipes. Returns the process, and a function that kills it and its descendants.
+    Raises ``OSError``."""
     keep_exit_codes_of_children()
-    # Windows itself would look beside the base interpreter before it searches the PATH, and so
-    # leave a virtual environment. Nor would it find a script such as npx.cmd.
+    # Search the PATH here. Windows would first look beside the base interpreter, and so bypass a
+    # virtual environment. Nor would it find a script such as npx.cmd.
     program = shutil.which(words[0]) or words[0]
-    with ExitStack() as ending:
-        process = _start([program, *words[1:]], ending)
-        return process, ending.pop_all().close
+    with ExitStack() as cleanup:
+        process = _start([program, *words[1:]], cleanup)
+        return process, cleanup.pop_all().close
 
 
 def tree_cpu_ns(pid: int) -> int:
-    """The CPU time of a running process and its descendants. Only Linux still counts those that
-    have ended."""
+    """Return the CPU time of a running process and its descendants. Descendants that have ended are
+    included only on Linux."""
     import psutil
 
     seconds = 0.0
@@ -50,7 +51,7 @@ def tree_cpu_ns(pid: int) -> int:
 
 
 def _end(process: Popen[bytes]) -> None:
-    process.kill()  # it may have left its group
+    process.kill()  # killing the group misses a process that has left it
     process.wait()
     for stream in (process.stdin, process.stdout, process.stderr):
         if stream is not None:
@@ -63,6 +64,7 @@ if sys.platform == "win32":
 
     from chainsim.support.system import kernel32
 
+    # The values and the struct's layout are those of the Windows API.
     _CREATE_SUSPENDED: Final = 0x4
     _SET_QUOTA_AND_TERMINATE: Final = 0x101
     _EXTENDED_LIMITS: Final = 9
@@ -71,7 +73,7 @@ if sys.platform == "win32":
     )
     """A JOBOBJECT_EXTENDED_LIMIT_INFORMATION with only JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE."""
 
-    def _start(words: Sequence[str], ending: ExitStack) -> Popen[bytes]:
+    def _start(words: Sequence[str], cleanup: ExitStack) -> Popen[bytes]:
         import psutil
 
         # It stays suspended until it is in the job, or its first child could escape.
@@ -79,27 +81,28 @@ if sys.platform == "win32":
         # Windows doesn't find a program by a relative path with forward slashes.
         words = [os.path.normpath(words[0]), *words[1:]]
         process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, creationflags=flags)
-        ending.callback(_end, process)
+        cleanup.callback(_end, process)
         job = kernel32.call("CreateJobObjectW", None, None)
-        ending.callback(kernel32.call, "CloseHandle", job)
+        cleanup.callback(kernel32.call, "CloseHandle", job)
         size = len(_KILL_ON_CLOSE)
         kernel32.call("SetInformationJobObject", job, _EXTENDED_LIMITS, _KILL_ON_CLOSE, size)
         member = kernel32.call("OpenProcess", _SET_QUOTA_AND_TERMINATE, False, process.pid)
-        ending.callback(kernel32.call, "CloseHandle", member)
+        cleanup.callback(kernel32.call, "CloseHandle", member)
         kernel32.call("AssignProcessToJobObject", job, member)
         psutil.Process(process.pid).resume()
         return process
 
 else:
+    # ``read`` returns when the pipe closes, and ``kill 0`` signals the shell's process group.
     _WATCHDOG: Final = ("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -KILL 0")
 
-    def _start(words: Sequence[str], ending: ExitStack) -> Popen[bytes]:
+    def _start(words: Sequence[str], cleanup: ExitStack) -> Popen[bytes]:
         watchdog = Popen(_WATCHDOG, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, process_group=0)
-        ending.callback(_end, watchdog)
+        cleanup.callback(_end, watchdog)
         group = watchdog.pid
         process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, process_group=group)
-        ending.callback(_end, process)
-        ending.callback(_kill_group, group)
+        cleanup.callback(_end, process)
+        cleanup.callback(_kill_group, group)
         return process
 
     def _kill_group(group: int) -> None:

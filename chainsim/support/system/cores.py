@@ -13,7 +13,8 @@ def available_cores(root: Path = Path("/")) -> int:
     """The number of cores on which this process and its children may run.
 
     ``taskset``, a container or a batch system may allow fewer cores than the machine has.
-    A CPU quota is rounded up to whole cores. ``root`` has the folders ``proc`` and ``sys``.
+    A CPU quota is rounded up to whole cores. ``root`` is the folder that contains ``proc`` and
+    ``sys``.
     """
     cores = os.cpu_count() or 1  # from Python 3.13 on, PYTHON_CPU_COUNT can lower it
     if hasattr(os, "sched_getaffinity"):  # macOS has no affinity
@@ -37,11 +38,12 @@ def _control_groups(root: Path) -> Iterator[Path]:
             tree = root / ("sys/fs/cgroup/cpu" if controllers else "sys/fs/cgroup")
             # The quotas of outer groups apply too, and a container may see its own at the top.
             group = Path(name.lstrip("/"))
-            yield from (tree / each for each in (group, *group.parents))
+            yield from (tree / path for path in (group, *group.parents))
 
 
 def _quota_of(group: Path) -> list[str]:
     """A cgroup's CPU time and the period for which it is granted, both in microseconds."""
     if (group / "cpu.max").exists():
         return (group / "cpu.max").read_text("ascii").split()
-    return [(group / f"cpu.cfs_{it}_us").read_text("ascii").strip() for it in ("quota", "period")]
+    files = ("cpu.cfs_quota_us", "cpu.cfs_period_us")  # cgroups version 1
+    return [(group / file).read_text("ascii").strip() for file in files]

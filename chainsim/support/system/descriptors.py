@@ -1,4 +1,4 @@
-"""Operations on open files and pipes."""
+"""Operations on open files and pipes that differ between POSIX and Windows."""
 
 from __future__ import annotations
 
@@ -52,7 +52,8 @@ else:
 
 def make_non_blocking(pipe: int) -> None:
     """Let a pipe raise ``BlockingIOError`` instead of waiting."""
-    if sys.platform != "win32" or sys.version_info >= (3, 12):  # older ones are refused at start
+    # On Windows, this needs Python 3.12. chainsim refuses to start there with an older one.
+    if sys.platform != "win32" or sys.version_info >= (3, 12):
         os.set_blocking(pipe, False)
 
 

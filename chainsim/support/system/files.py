@@ -1,4 +1,5 @@
-"""File names, owners and renaming. Windows reserves some names, and locks files that are open."""
+"""Helpers for writing files that cope with Windows, which reserves some file names, has no POSIX
+owners, and locks files that are open."""
 
 from __future__ import annotations
 
@@ -54,13 +55,15 @@ def require_unlocked(file: Path) -> None:
 
 
 def copy_owner(status: os.stat_result, file: Path) -> None:
-    """Gives a file the user and group in ``status``. On Windows, it has its folder's rights."""
+    """Gives a file the user and group in ``status``. Does nothing on Windows, where a file inherits
+    its folder's access rights."""
     if sys.platform != "win32":
         os.chown(file, status.st_uid, status.st_gid)
 
 
 def rename_patiently(rename: Callable[[Path], Path], target: Path) -> Path:
-    """Calls a path's ``rename`` or ``replace``; on Windows repeatedly, while it is locked."""
+    """Calls ``rename(target)``, where ``rename`` is a path's method ``rename`` or ``replace``. On
+    Windows, it retries for about five seconds while the file is locked."""
     if system.IS_WINDOWS:
         for pause_s in _PAUSES_S:
             try:

@@ -11,7 +11,8 @@ _CONTAINER_LIMIT: Final = Path("/sys/fs/cgroup/memory.max")
 
 
 def memory_limit() -> int:
-    """The bytes that this process may use: the least of machine, container and ``ulimit``."""
+    """Return the bytes that this process may use: the smallest of the machine's memory, the
+    container's limit and ``ulimit``."""
     import psutil
 
     limits: list[int] = [psutil.virtual_memory().total]
@@ -26,8 +27,8 @@ def memory_limit() -> int:
 
 
 def peak_memory(*, with_children: bool = False) -> int:
-    """The peak resident bytes of this process, or of a larger child that has ended.
-    Windows keeps no record of such children."""
+    """Return the peak resident memory of this process, in bytes. ``with_children`` gives the peak
+    of a child that has ended instead, if that is higher; Windows keeps no record of those."""
     if sys.platform == "win32":
         import psutil
 
@@ -38,4 +39,5 @@ def peak_memory(*, with_children: bool = False) -> int:
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
         if with_children:
             peak = max(peak, resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+        # macOS reports bytes, and Linux kibibytes.
         return peak if sys.platform == "darwin" else peak * 1024

@@ -1,8 +1,9 @@
-"""Makes a new process of this Python import the same modules as this process.
+"""Makes a child Python process import the same modules as this process.
 
-Python puts the current folder first on the path of ``-m`` and ``-c``, where a user's ``token.py``
-hides the standard library's. So a child starts with a safe path (``-P``), and gets the
-``import_path`` of its parent, which has the user's protocol and a clone that isn't installed.
+With ``-m`` or ``-c``, Python puts the current folder first on ``sys.path``, so a user's
+``token.py`` would hide the standard library's. A child therefore starts with ``-P`` (*safe path*),
+which prevents that. It also gets its parent's ``import_path``, so that it finds the user's
+protocol, and chainsim itself in a checkout that isn't installed.
 """
 
 from __future__ import annotations
@@ -23,8 +24,12 @@ _SPAWNING: Final = threading.Lock()
 
 
 def import_path() -> list[str]:
-    """``sys.path`` and chainsim's own folder. Folders that would hide a loaded module come last,
-    such as one that pytest put first after the module was imported."""
+    """Return the module search path for a child: ``sys.path`` and the folder that contains
+    chainsim.
+
+    A folder that would hide an already loaded module is moved to the end. For example, pytest may
+    have put a folder first after the module was imported.
+    """
     folders = list(dict.fromkeys([*map(str, sys.path), _ROOT]))
     hiding: list[str] = []
     later: set[Path] = set()
@@ -38,7 +43,8 @@ def import_path() -> list[str]:
 
 
 def _hides_module(folder: Path, others: set[Path]) -> bool:
-    """Whether ``folder`` has the name of a module that was loaded from one of the ``others``."""
+    """Whether an entry of ``folder`` is named like a module that was loaded from a different folder
+    among ``others``."""
     for entry in folder.iterdir():
         module = sys.modules.get(entry.name.removesuffix(".py"))
         if file := getattr(module, "__file__", None):
@@ -53,8 +59,10 @@ def environment() -> dict[str, str]:
     """The environment variables of a child that starts with ``PYTHON``."""
     variables = dict(os.environ)
     # The child needs PYTHONPATH, so it can't be started with -E or -I like this process.
+    # This process ignores the PYTHON* variables (-E or -I). The child can't get those options,
+    # since it needs PYTHONPATH, so the variables are removed instead.
     if sys.flags.ignore_environment:
-        variables = {name: it for name, it in variables.items() if not name.startswith("PYTHON")}
+        variables = {key: text for key, text in variables.items() if not key.startswith("PYTHON")}
     if sys.flags.no_user_site:
         variables["PYTHONNOUSERSITE"] = "1"
     return variables | {"PYTHONPATH": os.pathsep.join(import_path())}
@@ -62,8 +70,9 @@ def environment() -> dict[str, str]:
 
 @contextmanager
 def spawning(path: list[str]) -> Iterator[None]:
-    """Give a safe start, and then ``path``, to the processes that ``multiprocessing`` starts in the
-    block. It takes no options for Python, but passes on ``sys.flags`` and ``sys.path``.
+    """Make the processes that ``multiprocessing`` starts in the block use ``-P`` and the search
+    path ``path``. ``multiprocessing`` accepts no interpreter options, but copies ``sys.flags`` and
+    ``sys.path``, so both are replaced temporarily.
 
     The variable PYTHONSAFEPATH would not do, because a child inherits ``-E`` and then ignores it.
     """

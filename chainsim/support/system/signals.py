@@ -1,4 +1,5 @@
-"""The signals that this system has, and the ways to block and to repeat them."""
+"""Portable names for signals, and functions that block and send them. On Windows, which lacks most
+signals, the functions imitate POSIX or do nothing."""
 
 from __future__ import annotations
 
@@ -62,8 +63,8 @@ else:
             signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
     def sigint_blocked() -> AbstractContextManager[None]:
-        """Postpone Ctrl-C; processes that start meanwhile block it for good. A terminal sends it
-        to all processes, but only the first one decides what it means."""
+        """Postpone Ctrl-C. Child processes that start in the block never receive it. A terminal
+        sends Ctrl-C to the children too, but only their parent should decide how to react."""
         return blocked(signal.SIGINT)
 
     def send_to_main_thread(number: int) -> None:

@@ -1,4 +1,8 @@
-"""Raw input and output on a POSIX terminal or a Windows console."""
+"""Raw (key by key) input and output on a POSIX terminal or a Windows console, for the dashboard.
+
+``RawTerminal`` has one implementation for each system, with the same methods. Its ``source`` and
+``target`` are the file descriptors of the input and the output.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,7 @@ def terminal_bytes(presses: Iterable[KeyPress]) -> bytes:
     text = ""
     for press in presses:
         if press.key is Keys.BracketedPaste:
-            text += f"\x1b[200~{press.data}\x1b[201~"
+            text += f"\x1b[200~{press.data}\x1b[201~"  # a terminal's marks around pasted text
         elif press.key is not Keys.WindowsMouseEvent:
             text += press.data
     # A console delivers UTF-16, in which some characters take two presses.
@@ -86,7 +90,7 @@ if sys.platform == "win32":
 
             while not self._typed:
                 await trio.sleep(_POLL_S)
-                # Nothing is held back, because the caller decides when an Escape stands alone.
+                # Flush a pending Escape too: the caller decides whether it begins a sequence.
                 presses = self._keyboard.read_keys() + self._keyboard.flush_keys()
                 self._typed = terminal_bytes(presses)
 
@@ -139,7 +143,7 @@ else:
             try:
                 return os.read(self.source, 4096)
             except BlockingIOError:
-                return b"\0"
+                return b"\0"  # no input after all; an empty result would mean "closed"
             except OSError:
                 return b""
 

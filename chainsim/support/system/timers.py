@@ -1,4 +1,8 @@
-"""Timers that count the CPU time of this process, and then interrupt its main thread."""
+"""Timers that count the CPU time of this process, and then interrupt its main thread.
+
+There are two: ``GUARD_TIMER`` ends endless loops in a user's code, and ``DEADLINE_TIMER`` lets a
+search check its time limit during a run. Windows has no such timers, so a thread imitates them.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,8 @@ WATCH_S: Final = 0.02
 
 
 class _Signalling:
-    """The signal by which a timer calls its handler. Only the main thread may change it."""
+    """Base class of the timers: manages the handler of the signal that a timer sends when it fires.
+    Only the main thread may change the handler."""
 
     def __init__(self, number: signal.Signals) -> None:
         self._number: Final = number
@@ -60,7 +65,8 @@ if sys.platform == "win32":
                 self._period_s = period_s
                 if not self._is_watched:
                     self._is_watched = True
-                    # The test kit would take a thread of ``threading`` for one of the user's.
+                    # ``chainsim.testing`` would mistake a ``threading.Thread`` for one that the
+                    # user's code has started.
                     _thread.start_new_thread(self._watch, ())
             return before
 
@@ -99,4 +105,4 @@ else:
     GUARD_TIMER: Final = CpuTimer(signal.SIGPROF, signal.ITIMER_PROF)
     """Ends an endless loop in a user's code."""
     DEADLINE_TIMER: Final = CpuTimer(signal.SIGVTALRM, signal.ITIMER_VIRTUAL)
-    """Lets a sweep look at its deadline in the middle of a run."""
+    """Lets a search over many runs check its deadline in the middle of a run."""

@@ -1,4 +1,10 @@
-"""Finds the units of a chain's assets, with which the ledger's ``currencies`` formats them."""
+"""Collects the ``Units`` of a chain's assets, which are needed to display amounts.
+
+The ledger stores amounts as integers in minor units, such as cents. An asset is a real currency, a
+*token* (a currency that the scenario makes up, with its own decimal places) or a *series* (one
+issue of a bond, bill or commodity). ``Units`` has each series' unit and each token's decimal
+places.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +40,7 @@ def _tokens(currencies: Iterable[str], stated: Decimals) -> Decimals:
 
 def genesis_units(genesis: Genesis) -> Units:
     """The units of the assets that exist when a chain begins."""
-    return Units({it.id: unit_of(it) for it in genesis.series}, tokens_of(genesis))
+    return Units({series.id: unit_of(series) for series in genesis.series}, tokens_of(genesis))
 
 
 def scenario_units(scenario: Scenario) -> Units:
@@ -47,11 +53,11 @@ def scenario_units(scenario: Scenario) -> Units:
 
     spec, keys = merged(scenario), Keys(scenario.seed, "fast")
     home = home_currency(spec)
-    series = {
-        it.id: commodity_unit(it.metal or "", unit_named(it.unit)) or series_currency(it, home)
-        for it in spec.series
-    }
-    defined = (it for workload in scenario.workload for it in workload.definitions(keys))
-    for it in sorted(defined, key=lambda it: it.at_us):
-        series.setdefault(it.series.id, unit_of(it.series))
+    series = {}
+    for entry in spec.series:
+        unit = commodity_unit(entry.metal or "", unit_named(entry.unit))
+        series[entry.id] = unit or series_currency(entry, home)
+    defined = (item for workload in scenario.workload for item in workload.definitions(keys))
+    for definition in sorted(defined, key=lambda item: item.at_us):
+        series.setdefault(definition.series.id, unit_of(definition.series))
     return Units(series, _tokens(spec.currencies or (), decimals_of(scenario)))

@@ -1,4 +1,9 @@
-"""Words a settled deal as one line, which reads the same for both of its sides."""
+"""Describes a settled deal in one line of text, such as ``ash transfers 5.00 USD to elm``.
+
+A *deal* is one movement of value on the ledger: a quantity of an asset goes from the *giver*'s
+account to the *taker*'s, and cash may go back. For income such as a coupon, the giver is the holder
+of the security. The line is the same in the outputs for both sides.
+"""
 
 from __future__ import annotations
 
@@ -30,20 +35,24 @@ DEAL_LINES: Final[dict[SettledKind, str]] = {
     "trade": "{giver} sells {quantity} to {taker} for {cash}",
     "transfer": "{giver} transfers {quantity} to {taker}",
 }
+"""The template of the line for each kind of deal. ``sender`` is the party that sent the
+transaction."""
 _PRICES: Final = Context(prec=10)
 
 
 def major(minor: int, asset: str, units: Units) -> Decimal:
-    """An amount in major units, exactly."""
+    """Converts minor units of ``asset`` (such as cents) to major ones (dollars), without
+    rounding."""
     return Decimal(f"{minor:d}E-{places_of(units.series.get(asset, asset), units.decimals)}")
 
 
 def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
-    """The cash for 100 of face value, or else for one unit, to ten significant digits."""
+    """Returns the deal's price to ten significant digits: per 100 of face value for debt, and
+    otherwise per unit. Returns None if the deal exchanges no asset for cash."""
     if deal.cash is None or not deal.quantity or deal.asset == deal.currency:
         return None
     unit = units.series.get(deal.asset)
-    is_debt = unit in CURRENCIES or unit in units.decimals
+    is_debt = unit in CURRENCIES or unit in units.decimals  # its unit is a currency, not a weight
     cash = major(deal.cash * (100 if is_debt else 1), deal.currency, units)
     price = _PRICES.divide(cash, major(deal.quantity, deal.asset, units))
     return Decimal(f"{_PRICES.normalize(price):f}")
@@ -52,13 +61,16 @@ def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
 def deal_line(
     deal: SettledDeal, sender: str, subjects: Subjects, name: Callable[[str], str] = str
 ) -> str:
-    """A deal as ``oasis sells 100.00 KZT of BILL to lotus for 99.90 KZT at 99.9``. ``sender`` sent
-    its transaction, and ``name`` gives the text for a party's id."""
+    """Formats a deal as ``oasis sells 100.00 KZT of BILL to lotus for 99.90 KZT at 99.9``.
+
+    ``sender`` sent its transaction, ``subjects`` knows the accounts' owners and the assets' units,
+    and ``name`` turns a party's id into the text to show.
+    """
     units, accounts = subjects.units, (deal.giver, deal.taker)
     owners = [subjects.owners.get(account) for account in accounts]
     sides = []
     for account, owner in zip(accounts, owners, strict=True):
-        # Between a party's own accounts, only the accounts say where the amount goes.
+        # Name the owners. If one party owns both accounts, name the accounts instead.
         if owner and owners[0] != owners[1]:
             sides.append(name(owner))
         else:

@@ -41,12 +41,14 @@ def harmless(text: str) -> str:
 
 
 def one_line(text: str) -> str:
-    """As ``harmless``, with spaces for tabs and newlines, so that a text cannot forge a row."""
+    """Like ``harmless``, but also turns tabs and newlines into spaces, so that the text cannot
+    forge a row of a table or a line of a log."""
     return harmless(text).replace("\t", " ").replace("\n", " ")
 
 
 def harmless_json(text: str) -> str:
-    """As ``harmless`` for the strings of a JSON text, in which ASCII control codes are escaped."""
+    """Like ``harmless``, for JSON text: also removes the escape sequences of control codes."""
+    # The first alternative keeps an escaped backslash, so that it can't begin another escape.
     return harmless(re.sub(r"(\\\\)|\\(?:u00[01][0-9a-f]|[bfr])", r"\1", text))
 
 

@@ -1,8 +1,10 @@
-"""Errors that name the right words when a user guesses an attribute or a keyword.
+"""Adds the valid names to the error that a user gets for an unknown attribute or keyword argument.
 
-Only the objects of the Python API and of the test kit give such hints. The simulator's values have
-none, because a ``__getattr__`` slows every read of an attribute under Python 3.11. Nor have the
-classes that users subclass, whose attributes are the users' business.
+Only the objects of the Python API and of the test kit (``chainsim.testing``) give such hints. The
+simulator's internal objects don't, because a ``__getattr__`` slows every read of an attribute under
+Python 3.11. Nor do the classes that users subclass, since users choose their attributes.
+
+``__tracebackhide__`` makes pytest leave a function out of its tracebacks.
 """
 
 from __future__ import annotations
@@ -46,7 +48,7 @@ def refuse_unknown(
     owner: object, name: str, groups: Mapping[str, Sequence[str]] | None = None
 ) -> object:
     """Implements ``__getattr__``: raises an ``AttributeError`` that lists the public attributes
-    of ``owner``, in ``groups`` as far as those have them."""
+    of ``owner``. ``groups`` maps headings to attribute names; the rest is listed under "other"."""
     __tracebackhide__ = True
     if name.startswith("_") or hasattr(type(owner), name):
         # Python also comes here when a property fails, whose own error must not be hidden.
@@ -59,10 +61,12 @@ def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[s
     # A named tuple lists its fields, without the methods of every tuple.
     names = getattr(type(owner), "_fields", None) or dir(owner)
     public = [word for word in names if not word.startswith("_")]
-    own = {title: [word for word in group if word in public] for title, group in groups.items()}
-    own["other" if groups else "attributes"] = sorted(set(public).difference(*groups.values()))
+    sections = {
+        title: [word for word in group if word in public] for title, group in groups.items()
+    }
+    sections["other" if groups else "attributes"] = sorted(set(public).difference(*groups.values()))
     problem = f"{type(owner).__name__!r} object has no attribute {name!r}"
-    return "\n  ".join([problem + typing_hint(name, public), *by_group(own)])
+    return "\n  ".join([problem + typing_hint(name, public), *by_group(sections)])
 
 
 def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: str = "") -> _C:
@@ -96,7 +100,7 @@ def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: 
 def _keywords(function: Callable[..., object]) -> tuple[str, ...] | None:
     """The keywords of a function; None if it takes any, and so checks them itself."""
     parameters = inspect.signature(function).parameters.values()
-    if any(each.kind is each.VAR_KEYWORD for each in parameters):
+    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
         return None
-    named = (it for it in parameters if it.kind in (it.POSITIONAL_OR_KEYWORD, it.KEYWORD_ONLY))
-    return tuple(each.name for each in named if each.name != "self")
+    kinds = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
+    return tuple(param.name for param in parameters if param.kind in kinds and param.name != "self")

@@ -1,4 +1,9 @@
-"""Words the limits on holders: their use, the reasons for an excess, and their changes."""
+"""Formats the *holder limits* of a series (one issue of a security) for reports.
+
+These limits restrict who may hold the series: for example, the share that is held abroad, the
+number of investors, or the days for which a buyer must hold it. The texts say how much of a limit
+is used, why it is exceeded, and how a transaction changes it.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,8 @@ from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, LimitName
 LABELS: Final = {limit.name: limit.noun for limit in LIMITS.values()}
 _REASONS: Final[dict[ExcessReason, str]] = {
     "opening-balances": "the opening balances",
-    # The chain doesn't show whether a purchase overtook the order, so the limit is not blamed.
+    # The chain doesn't show whether a purchase came just before the order that lowered the limit,
+    # so the text doesn't blame that order.
     "lowered-limit": "holdings from before the limit took effect",
     "seizure": "a seizure",
     "buy-back": "a buy-back",
@@ -28,7 +34,7 @@ _REASONS: Final[dict[ExcessReason, str]] = {
 
 
 def figure(name: LimitName, value: Decimal) -> str:
-    """A limit or its use: ``12.5 %``, ``200`` or ``7 days``."""
+    """Formats a value in the unit of the limit ``name``: ``12.5 %``, ``200`` or ``7 days``."""
     unit = LIMITS_BY_NAME[name].unit
     if unit == "days":
         return plural(int(value), "day")
@@ -37,23 +43,25 @@ def figure(name: LimitName, value: Decimal) -> str:
 
 
 def usage(limit: HolderLimit[Any]) -> str:
-    """``28 % of 30 %``, ``2 of 200``, or the length of a holding period."""
+    """Formats how much of a limit is used: ``28 % of 30 %`` or ``2 of 200``. For a holding period,
+    which has no usage, it gives the limit alone."""
     stated = figure(limit.name, limit.limit)
     if limit.is_above and limit.used is not None and limit.used <= limit.limit:
-        return f"over {stated} of {stated}"  # Up to release 0.16.0, rounding could hide an excess.
+        # In runs that were stored by releases up to 0.16.0, rounding can hide the excess.
+        return f"over {stated} of {stated}"
     return stated if limit.used is None else f"{figure(limit.name, limit.used)} of {stated}"
 
 
 def excess(limit: HolderLimit[Any]) -> str:
-    """A clause on an exceeded limit, with its reasons."""
+    """Returns a clause that says that a series exceeds the limit, and why."""
     text = f"{limit.series} is above its limit ({LABELS[limit.name]}: {usage(limit)})"
     if not limit.reasons:
         return f"{text}, for an unknown reason"
-    return f"{text}, because of {listed([_REASONS[each] for each in limit.reasons])}"
+    return f"{text}, because of {listed([_REASONS[reason] for reason in limit.reasons])}"
 
 
 def stated_changes(body: tx.SeriesRestrict) -> str:
-    """The limits that a transaction sets or lifts: ``max_abroad 20 %, hold_days none``."""
+    """Lists the limits that a transaction sets or lifts: ``max_abroad 20 %, hold_days none``."""
     changes = []
     for field, value in body.changes.items():
         name = LIMITS[field].name

@@ -10,18 +10,21 @@ import msgspec
 
 T = TypeVar("T")
 _STRING_OR_NUMBER: Final = re.compile(r'"(?:[^"\\]++|\\.)*+"?|([0-9][0-9.eE+-]*+)')
+"""Matches a number as group 1, or a whole string, so that digits in strings are skipped."""
 _FLOAT: Final = re.compile(r"(0|[1-9][0-9]{0,30})(\.[0-9]{1,30})?([eE][+-]?[0-9]{1,2})?")
+"""Matches a valid JSON number that is short enough to convert to an integer cheaply."""
 
 
 def with_plain_integers(text: str) -> str:
-    """Rewrites whole numbers such as ``1.0`` and ``1e+17``, which many JSON libraries write."""
+    """Rewrites whole numbers in a JSON text as integers. Many JSON libraries write them as ``1.0``
+    or ``1e+17``."""
 
-    def plain(found: re.Match[str]) -> str:
-        if found[1] and _FLOAT.fullmatch(found[1]):
-            number = Decimal(found[1])
+    def plain(match: re.Match[str]) -> str:
+        if match[1] and _FLOAT.fullmatch(match[1]):
+            number = Decimal(match[1])
             if number == int(number):
                 return str(int(number))
-        return found[0]
+        return match[0]
 
     return _STRING_OR_NUMBER.sub(plain, text)
 

@@ -1,4 +1,9 @@
-"""Converts between virtual time and the dates and clock times of a run's business days."""
+"""Converts between virtual time (microseconds since a run began) and dates and clock times.
+
+A run has one of three kinds of calendar. With *real days*, a business day takes 24 virtual hours,
+and times are shown as clock times. With *compressed days*, it takes less, and times are shown as
+seconds with a date. A run without dates shows seconds alone.
+"""
 
 from __future__ import annotations
 
@@ -32,12 +37,16 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Formats virtual times as dates and clock times, or as seconds if ``first`` is None."""
 
     first: datetime.date | None = None
+    """The date of the first business day."""
     day_us: int = 0
+    """The virtual time that one business day takes."""
     closed: tuple[datetime.date, ...] = ()
+    """The holidays."""
     openings_us: tuple[int, ...] = ()
+    """The times at which the first business days open; later ones follow every ``day_us``."""
     weekend: Weekend = USUAL_WEEKEND
     real_weeks: bool = False
-    """Whether closed days take time."""
+    """Whether weekends and holidays take virtual time too, instead of being skipped."""
 
     @property
     def is_real(self) -> bool:
@@ -65,24 +74,28 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def stamp(self, at_us: int | None) -> str | None:
         """A time for tables, in ISO 8601: date and time with real days, else the date, if any."""
-        found = None if at_us is None else self.moment(at_us) or self.date(at_us)
-        if isinstance(found, datetime.datetime):
-            return found.isoformat(" ", "microseconds")
-        return None if found is None else found.isoformat()
+        when = None if at_us is None else self.moment(at_us) or self.date(at_us)
+        if isinstance(when, datetime.datetime):
+            return when.isoformat(" ", "microseconds")
+        return None if when is None else when.isoformat()
 
     def rounded(self, at_us: int) -> datetime.datetime | int:
-        """The moment that ``time`` shows: to the second with real days, else in microseconds."""
+        """Round a time as ``time`` displays it. The result is a date and time in whole seconds with
+        real days, and otherwise a number of microseconds."""
         moment = self.moment(at_us)
         if moment is None:
             return rounded_us(at_us)
         later = moment + datetime.timedelta(microseconds=SECOND_US // 2)
+        # Never round up past midnight, which would change the date.
         return (later if later.day == moment.day else moment).replace(microsecond=0)
 
     def at(self, at_us: int, *, exact: bool = False) -> str:
         """A point in time: ``2027-03-29 10:15`` with real days, ``50 s (2021-03-04)`` with
         compressed ones, else ``50 s``. ``exact`` gives microseconds."""
         day, time = self.date(at_us), self.time(at_us, exact=exact)
-        return f"{day} {time}" if self.is_real else f"{time} ({day})" if day else time
+        if self.is_real:
+            return f"{day} {time}"
+        return f"{time} ({day})" if day else time
 
     def time(self, at_us: int, *, exact: bool = False) -> str:
         """A point in time without its date: ``10:15``, ``10:15:04`` or ``50 s``."""
@@ -92,7 +105,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         if exact:
             return f"{moment:%H:%M:%S.%f}"
         text = f"{self.rounded(at_us):%H:%M:%S}"
-        # Beside "00:00:02", a short run's "00:01" would read as one second.
+        # Keep ":00" in a run's first hour: beside "00:00:02", "00:01" would read as one second.
         return text if SECOND_US <= at_us < HOUR_US else text.removesuffix(":00")
 
     def span(self, from_us: int, until_us: int | None) -> str:
@@ -114,7 +127,7 @@ def clock_of(scenario: Scenario) -> Clock:
     days = timetable_of(scenario)
     if not (days.is_real or days.has_days):
         return Clock()
-    # A run may go on past its duration to settle.
+    # Keep the holidays of twice the duration, since a run may continue until its work is settled.
     last = days.date_at(2 * scenario.duration + days.day_us)
     within = tuple(sorted(day for day in days.closed.holidays if days.first <= day <= last))
     openings_us = days.openings_us if days.has_days else ()

@@ -11,14 +11,16 @@ from scenarios.support.short_lists import listed
 from scenarios.values.client_ids import party_of
 
 MIN_RANGE: Final = 3
+"""The fewest consecutively numbered names that are shortened to a range."""
 NODES_NAMED: Final = 7
 """Maximum number of nodes that a message lists by name."""
 _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 
 
 def shown_node(node: str) -> str:
-    """A node's name in messages: ``bsp's client`` for ``bsp.desk``, the client of a party that is
-    also a validator. Any other id is a name from the scenario, and stays as it is."""
+    """Returns a node's name for messages. A party such as ``bsp`` that runs a validator also has a
+    client node with the generated id ``bsp.desk``, which is shown as ``bsp's client``. Any other id
+    comes from the scenario, and stays as it is."""
     party = party_of(node)
     return node if party == node else f"{party}'s client"
 
@@ -31,24 +33,25 @@ def names(nodes: Iterable[str]) -> str:
 def fit_names(names: Sequence[str], width: int, more: str = " +{}") -> str:
     """Lists ``names`` in at most ``width`` characters: all of them, else with ranges such as
     ``v3..v9``, else the first few and ``+5``. The first name or range is kept even if too long."""
-    if len(whole := ", ".join(names)) <= width:
-        return whole
+    if len(line := ", ".join(names)) <= width:
+        return line
     parts = list(_ranges(names))
     for shown in range(len(parts), 0, -1):
         rest = sum(count for _, count in parts[shown:])
-        whole = ", ".join(text for text, _ in parts[:shown]) + (more.format(rest) if rest else "")
-        if len(whole) <= width:
+        line = ", ".join(text for text, _ in parts[:shown]) + (more.format(rest) if rest else "")
+        if len(line) <= width:
             break
-    return whole
+    return line
 
 
 def _ranges(names: Sequence[str]) -> Iterator[tuple[str, int]]:
-    """Yields each name, or run of consecutively numbered names, with the number that it covers."""
+    """Yields (text, number of names that it covers) for each single name and each range."""
 
     def run_of(entry: tuple[int, str]) -> tuple[str, int]:
+        # Consecutively numbered names share their prefix, and their number minus their position.
         place, name = entry
-        found = _NUMBERED.fullmatch(name)
-        return (found[1], int(found[2]) - place) if found else (name, place)
+        match = _NUMBERED.fullmatch(name)
+        return (match[1], int(match[2]) - place) if match else (name, place)
 
     for _, entries in groupby(enumerate(names), run_of):
         run = [name for _, name in entries]

@@ -26,6 +26,7 @@ def cut(text: str, length: int) -> str:
 
 
 def _to_depth(value: object, depth: int) -> str:
+    """Format ``depth`` levels of ``value``; deeper objects become ``{…}``, and lists a count."""
     if value and isinstance(value, dict):
         fields = (f"{key}: {_to_depth(item, depth - 1)}" for key, item in value.items())
         return f"{{{', '.join(fields) if depth else '…'}}}"

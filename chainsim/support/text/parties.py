@@ -1,4 +1,8 @@
-"""Shows the names of parties whose ids, which are plain ASCII, don't spell them."""
+"""Adds the full names of parties (institutions and investors) to their ids, for display.
+
+Ids are plain ASCII, so they can lose letters of the name. The argument ``names`` maps such ids to
+the full names, which are then shown as in ``Société Générale (societe-generale)``.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,8 @@ _ID_FIELDS: Final = ("party", "bidder", "debtor", "creditor", "account", "source
 
 
 def labelled(id_: str, names: Mapping[str, str]) -> str:
-    """The id of a party or of one of its accounts, after the party's name if ``names`` has it."""
+    """Returns ``NAME (ID)`` for the id of a party or of its account (``PARTY/cash``), or the id
+    alone if ``names`` lacks the party."""
     name = names.get(id_.partition("/")[0])
     return f"{name} ({id_})" if name else id_
 
@@ -24,10 +29,11 @@ def with_labels(result: T, names: Mapping[str, str]) -> T:
 
     def copied(value: Any, field: str) -> Any:
         if isinstance(value, msgspec.Struct):
-            fields = msgspec.structs.asdict(value).items()
-            return msgspec.structs.replace(value, **{key: copied(it, key) for key, it in fields})
+            fields = msgspec.structs.asdict(value)
+            copies = {key: copied(item, key) for key, item in fields.items()}
+            return msgspec.structs.replace(value, **copies)
         if type(value) is tuple:
-            return tuple(copied(it, field) for it in value)
+            return tuple(copied(item, field) for item in value)
         return labelled(value, names) if isinstance(value, str) and field in _ID_FIELDS else value
 
     return cast("T", copied(result, "")) if names else result

@@ -8,12 +8,12 @@ from typing import Final
 from scenarios.support.short_lists import capped
 
 MAX_NAMED: Final = 3
-"""Number of institutions, faults or failures that are named; the rest are counted."""
+"""The number of items that ``first_few`` lists by name; the rest are only counted."""
 
 
 def abridged(words: list[str], limit: int) -> list[str]:
-    """Replaces the phrases after the first ``limit`` by their number. A single one is kept, since
-    "1 more" would save no space."""
+    """Keeps the first ``limit`` phrases, and replaces the rest by a count such as "4 more". A
+    single extra phrase is kept, since "1 more" would save no space."""
     return capped(words, limit, "{:,} more") if len(words) > limit + 1 else words
 
 
@@ -51,5 +51,5 @@ def spelled(count: int) -> str:
 
 
 def single_spaced(text: str) -> str:
-    """The text without the gaps that empty fields of a template leave."""
+    """Collapses runs of white space, such as the gaps that empty fields of a template leave."""
     return " ".join(text.split())

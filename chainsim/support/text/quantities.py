@@ -4,7 +4,8 @@ from __future__ import annotations
 
 
 def rounded_us(us: int) -> int:
-    """The duration that ``seconds`` shows. A reader can't tell equal ones apart."""
+    """Rounds microseconds to the precision that ``seconds`` displays. Callers use it to find out
+    whether two durations would look the same."""
     if us < 1000:
         return us
     if us < 999_950:  # more would be rounded to 1000 ms
@@ -16,7 +17,8 @@ def rounded_us(us: int) -> int:
 
 
 def long_rounded_us(us: int) -> int:
-    """The duration that ``long_duration`` shows."""
+    """Rounds microseconds to the precision that ``long_duration`` displays: to minutes from five
+    minutes on, and to hours from two days on."""
     if us < 300_000_000:
         return rounded_us(us)
     minutes = _nearest(us, 60_000_000) // 60_000_000
@@ -36,20 +38,21 @@ def seconds(us: int | None) -> str:
     if us < 1000:
         return f"{us} us" if us else "0 s"
     if us < 1_000_000:
-        return f"{_tenths(us, 1000)} ms"
+        return f"{_in_units(us, 1000)} ms"
     if us < 100_000_000:
-        return f"{_tenths(us, 1_000_000, places=2)} s"
-    whole = us // 1_000_000
-    if whole < 600:
-        return f"{whole} s"
-    if whole < 3600:
-        return "{} min {} s".format(*divmod(whole, 60)).removesuffix(" 0 s")
+        return f"{_in_units(us, 1_000_000, places=2)} s"
+    whole_s = us // 1_000_000
+    if whole_s < 600:
+        return f"{whole_s} s"
+    if whole_s < 3600:
+        return "{} min {} s".format(*divmod(whole_s, 60)).removesuffix(" 0 s")
     return long_duration(us)
 
 
-def _tenths(us: int, unit: int, places: int = 1) -> str:
+def _in_units(value: int, unit: int, places: int = 1) -> str:
+    """Formats ``value / unit`` with at most ``places`` decimals, rounding half up."""
     scale = 10**places
-    whole, part = divmod((us * scale + unit // 2) // unit, scale)
+    whole, part = divmod((value * scale + unit // 2) // unit, scale)
     return f"{whole}.{part:0{places}d}".rstrip("0").rstrip(".")
 
 
@@ -66,16 +69,16 @@ def long_duration(us: int) -> str:
 
 
 def per_second(per_hour: int, things: str = "") -> str:
-    """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low. With the
-    plural ``things``, it gives ``19.8 trades/s``."""
+    """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low. ``things`` is
+    an optional plural noun, as in ``19.8 trades/s``."""
     per = f" {things}/" if things else "/"
     if per_hour < 60:
         return f"{per_hour}{per}h" if per_hour else f"under 1{per}h"
     if per_hour < 3000:
-        return f"{_tenths(per_hour, 60)}{per}min"
+        return f"{_in_units(per_hour, 60)}{per}min"
     if per_hour < 36_000:
-        return f"{_tenths(per_hour, 3600, places=2)}{per}s"
-    return f"{_tenths(per_hour, 3600)}{per}s"
+        return f"{_in_units(per_hour, 3600, places=2)}{per}s"
+    return f"{_in_units(per_hour, 3600)}{per}s"
 
 
 def percent(part: int | None, whole: int | None) -> str:
@@ -91,7 +94,7 @@ def byte_count(count: int) -> str:
     """Formats a size in decimal units: ``812 B``, ``41.3 kB``, ``2.5 MB``."""
     for unit, size in (("TB", 10**12), ("GB", 10**9), ("MB", 10**6), ("kB", 10**3)):
         if count >= size:
-            return f"{_tenths(count, size)} {unit}"
+            return f"{_in_units(count, size)} {unit}"
     return f"{count} B"
 
 

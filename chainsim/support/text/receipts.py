@@ -1,4 +1,10 @@
-"""Formats receipts for display; their stored details are hashed and use minor units."""
+"""Rewrites the ledger's reasons for refusing a transaction, so that a user can act on them.
+
+A *receipt* is the ledger's result of a transaction, and its *detail* is the text that explains a
+refusal. Details are hashed into the chain, so their stored wording can't change: it has amounts in
+minor units (cents), and the ledger's internal names of roles. The functions here show amounts in
+major units, and roles and parties as a scenario names them.
+"""
 
 from __future__ import annotations
 
@@ -35,10 +41,15 @@ from scenarios.workload import Submission
 def readable(
     detail: str, units: Units, subject: str = "", type_name: str = "", body: Body | None = None
 ) -> str:
-    """A receipt's detail with amounts in major units, roles as scenarios name them, and any terms
-    that must change. ``subject`` is the asset that the transaction is about."""
+    """Returns a receipt's detail with amounts in major units, and roles as scenarios name them. If
+    the terms of a security were invalid, it says which must change.
+
+    ``subject`` is the asset that the refused transaction is about, ``type_name`` its type, and
+    ``body`` its content.
+    """
     match decode_refusal(detail, type_name, body):
-        case Referenced(detail=first) if first:  # It quotes the first refusal.
+        case Referenced(detail=first) if first:
+            # The transaction was sent twice, and this detail ends with that of the first attempt.
             return detail.removesuffix(first) + readable(first, units, subject, type_name, body)
         case details.Detail(template, fields) if template.has_amount:
             asset = fields.asset or subject
@@ -61,7 +72,8 @@ def readable(
 
 
 def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
-    """The ``readable`` detail of a refusal of ``body``."""
+    """Calls ``readable`` for the refused transaction ``body``, looking up its asset and units in
+    ``subjects``."""
     type_name = Transaction(body).type if body else ""
     return readable(detail, subjects.units, subjects.asset_of(body), type_name, body)
 
@@ -70,6 +82,7 @@ class Refusals:
     """Formats the details of a run's refused transactions, with amounts in major units."""
 
     def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
+        """``plan`` has the planned transactions, which reveal the assets of auctions and trades."""
         self._scenario: Final = scenario
         self._subjects: Final = Subjects(scenario_units(scenario))
         for submission in plan:
@@ -85,7 +98,10 @@ class Refusals:
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
 
     def of_roles(self, detail: str, submission: Submission) -> str:
-        """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
+        """If ``detail`` says that the sender or a co-signer had the wrong role, returns a text that
+        names the parties with the right one. Otherwise returns an empty string."""
+        # A scenario names co-signers in `by` for a verb (an action such as `pay`), and in
+        # `cosigners` for a single transaction.
         remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
         match decode_refusal(detail, submission.type):
             case NoSecondAuthority():
@@ -102,12 +118,13 @@ class Refusals:
         return ""
 
     def _senders(self, transaction: str, refused_role: str) -> str:
-        """Names those who may send a type of transaction."""
+        """Names the parties that may send a type of transaction, by the ledger's table of
+        permissions (``ROWS``)."""
         roles: list[str] = []
         for row in ROWS:
             if row.transaction == transaction:
                 roles.extend(role for role in row.initiators if role != refused_role)
-        if roles == ["validator"]:  # In the table, this means a member of the set, of any role.
+        if roles == ["validator"]:  # in that table, any member of the validator set
             return "a validator"
         return self._parties(*roles)
 
@@ -116,7 +133,8 @@ class Refusals:
         return " or ".join(ids) or f"a party with the role {' or '.join(map(plain_role, roles))}"
 
     def upgrade(self, detail: str, submission: Submission) -> str:
-        """The upgrade that ``submission`` needs, if old rules caused its refusal; else empty."""
+        """Returns advice to upgrade the ledger's rules, if an old version of them caused the
+        refusal; otherwise an empty string."""
         sent = decode(submission.operation)
         if sent is None or rules_version(self._scenario) == LATEST_RULES:
             return ""

@@ -1,4 +1,8 @@
-"""Plain-language phrases for the ledger's refusals."""
+"""Plain-language phrases for the codes with which the ledger refuses a transaction.
+
+A refusal has a code, such as ``E_FUNDS``, and a *detail*: a text with the particulars. Some limits
+share their code with other refusals, so ``limit_in`` recognises them by the detail.
+"""
 
 from __future__ import annotations
 
@@ -71,11 +75,13 @@ AT_LIMIT: Final = {
 }
 """The phrases for the limits that share their code with other refusals."""
 HOLDERS: Final = "holders"
-"""Stands for any limit on holders. Its detail has the limit and the amount that would fit."""
+"""The result of ``limit_in`` for any limit on who may hold a security, and how much. The detail of
+such a refusal needs no phrase: it states the limit and the amount that would fit."""
 
 
 def limit_in(detail: str) -> str:
-    """The key of ``AT_LIMIT``, or ``HOLDERS``, that a receipt's detail refers to; else empty."""
+    """Returns the limit that a refusal's detail reports: a key of ``AT_LIMIT``, ``HOLDERS``, or an
+    empty string for none."""
     match detail and decode_refusal(detail):
         case details.Detail(details.ISSUANCE_CAP):
             return "programme"
@@ -89,7 +95,8 @@ def limit_in(detail: str) -> str:
 
 
 def refusal(code: str, detail: str = "", limit: str = "") -> str:
-    """Says in words why the ledger refused a transaction, with the detail if that says more."""
+    """Says in words why the ledger refused a transaction, with the detail if that says more.
+    ``limit`` is the result of ``limit_in``."""
     if limit == HOLDERS and detail:
         return detail
     reason = AT_LIMIT.get(limit) or REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")

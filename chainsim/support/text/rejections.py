@@ -1,4 +1,4 @@
-"""Words the counts of the forgeries that validators rejected."""
+"""Describes how many forged messages and requests the validators rejected in a run."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -12,10 +12,12 @@ WORDS: Final[dict[Rejection, tuple[str, str]]] = {
     "bad-signature": ("message", "with a forged signature"),
     "forged-request": ("request", "with an invalid signature"),
 }
+"""Reason for a rejection -> (the noun to count, the words that follow it)."""
 
 
 def rejected(counts: Mapping[Rejection, int]) -> str:
-    """A clause on the rejections; empty if there were none."""
+    """Returns a clause such as ``the validators rejected 3 messages from a non-member``, or an
+    empty string if all counts are zero."""
     parts = [
         f"{plural(counts[reason], noun)} {why}"
         for reason, (noun, why) in WORDS.items()

@@ -1,4 +1,8 @@
-"""Rounds amounts as people say them, for sentences, tiles, charts and summary tables."""
+"""Rounds large amounts to millions, billions or trillions, for sentences, charts and tables.
+
+Amounts arrive as integers in minor units, such as cents. A ``Scale`` lets all numbers of a column
+or an axis share one multiple, which the header names.
+"""
 
 from __future__ import annotations
 
@@ -21,11 +25,13 @@ class Scale(msgspec.Struct, frozen=True):
     minor: int
     """The minor units that a displayed 1 stands for."""
     places: int
+    """The number of decimal places shown."""
     multiple: str = ""
     """The label without the asset: ``million``, or empty."""
 
     def number(self, minor: int) -> str:
         """An amount without its label, rounded half up. Only zero is shown as zero."""
+        # The amount in units of the last digit shown.
         steps = (2 * abs(minor) * 10**self.places + self.minor) // (2 * self.minor)
         if minor and not steps:
             return "<0.01" if minor > 0 else ">-0.01"
@@ -37,8 +43,11 @@ class Scale(msgspec.Struct, frozen=True):
 def scale_of(
     amounts: Iterable[int], asset: str, unit: str = "", decimals: Decimals = NO_DECIMALS
 ) -> Scale:
-    """The scale that suits the largest of ``amounts``, which are in minor units. Below a million
-    it is exact. The other arguments are those of ``amount``."""
+    """Returns the scale that suits the largest of ``amounts``. Below a million, nothing is rounded.
+
+    ``unit`` is the unit of a security's or commodity's quantity, such as the currency of its face
+    value. ``decimals`` has the decimal places of the currencies that the scenario defines.
+    """
     largest, places = max(map(abs, amounts), default=0), places_of(unit or asset, decimals)
     label = f"{unit} of {asset}" if unit and asset else unit or asset
     scale = Scale(label, 10**places, places)
@@ -50,6 +59,7 @@ def scale_of(
 
 
 def spoken(minor: int, asset: str, unit: str = "", decimals: Decimals = NO_DECIMALS) -> str:
-    """Like ``amount``, but rounds a million or more: ``4.00 trillion IDR``."""
+    """Formats one amount with its asset, rounded if it is a million or more: ``4.00 trillion IDR``.
+    The other arguments are those of ``scale_of``."""
     scale = scale_of([minor], asset, unit, decimals)
     return f"{scale.number(minor)} {scale.label}"

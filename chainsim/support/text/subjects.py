@@ -1,4 +1,9 @@
-"""Resolves the ids in a transaction: the owners of accounts, and the assets of sales and trades."""
+"""Remembers what the ids on a chain refer to, so that its transactions can be described in words.
+
+A transaction names accounts, auctions and trades only by id. ``Subjects`` learns from earlier
+transactions who owns each account, which asset each auction or trade is about, and the unit of each
+*series* (one issue of a security or commodity).
+"""
 
 from __future__ import annotations
 
@@ -12,8 +17,9 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
 
 DEFINING: Final = ("ACCOUNT_OPEN", "AUCTION_OPEN", "SERIES_DEFINE")
-"""The types that define the owners and units in later transactions' lines. A DVP_PROPOSE is needed
-only for the amount in the refusal of a later step of its trade."""
+"""The transaction types that a ``Subjects`` must learn before it can describe later transactions.
+DVP_PROPOSE (a proposed trade) is left out: only the refusals of that trade's later steps need
+it."""
 
 
 class Subjects:
@@ -25,7 +31,9 @@ class Subjects:
         self.owners: Final = dict(owners or {})
         """The owner of each known account."""
         self._auctioned: Final[dict[str, str]] = {}
+        """Auction id -> the series on sale."""
         self._traded: Final[dict[str, str]] = {}
+        """Trade id -> the asset to deliver."""
 
     @classmethod
     def of(cls, genesis: Genesis) -> Subjects:

@@ -1,7 +1,14 @@
-"""Words each transaction and system receipt as one line of business, which all outputs share.
+"""Describes each transaction in one line of text, such as ``bank-a pays bank-b 227.55 PKR``.
 
-A line says what the sender asked for. Only an accepted transaction "pays"; any other "asks to pay".
-A queued payment, a bid or a trade ends later, so its line never says that value moved.
+All outputs share these lines. A line says what the sender asked for. Only an accepted transaction
+"pays"; any other "asks to pay". A queued payment, a bid or a trade ends later, so its line never
+says that value moved. A *system receipt* records an action of the ledger itself, and gets a line
+too.
+
+Each transaction type has a template, ``LINE``, that begins with a verb. ``{field}`` is a field of
+the transaction, and a part in brackets is left out unless its fields are set. A *form* may follow a
+colon: ``owner`` shows an account's owner, ``foreign`` treats the sender's own account as unset, and
+any other word is the noun of a count, so that ``{bars:lot}`` gives ``3 lots``.
 """
 
 from __future__ import annotations
@@ -31,9 +38,10 @@ from scenarios.tables.genesis_spec import plain_role
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
 """The template of a TRANSFER of securities."""
 _MOVE: Final = "move {amount} from {source} to {target}"
-"""The template of a transfer to its owner's new custodian."""
+"""The template of a transfer between an investor's accounts at an old and a new custodian."""
 _LOTS: Final = "attest {bars:lot} of {series}"
-"""The template of a VAULT_ATTEST of anything but ounces of metal."""
+"""The template of a VAULT_ATTEST (a vault's statement of its stock) for a commodity that isn't
+measured in ounces."""
 
 SYSTEM_LINES: Final = {
     receipts.DVP_EXPIRE: "trade {dvp} expires unsettled",
@@ -47,6 +55,7 @@ SYSTEM_LINES: Final = {
 """The template of each type of system receipt, with the names in the receipt's data."""
 
 _PART: Final = re.compile(r"\[([^]]*)]|([^[]+)")
+"""Matches a template's optional part (group 1) or required part (group 2)."""
 _FIELD: Final = re.compile(r"{(\w+)(?::(\w+))?}")
 _QUANTITIES: Final = ("amount", "face", "target")
 """The fields in which an integer counts minor units of the transaction's asset."""
@@ -54,7 +63,8 @@ _STORED: Final = msgspec.json.Decoder(tx.Transaction)
 
 
 def stored_transaction(body: str, type_name: str) -> tx.Transaction | None:
-    """Decode a row of the table ``transactions``; None if the ledger could not read it."""
+    """Decode the JSON of a transaction in a stored chain's table ``transactions``. Returns None if
+    the ledger had found it malformed. ``type_name`` is the type that the ledger recorded."""
     try:
         transaction = _STORED.decode(body)
     except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
@@ -103,7 +113,8 @@ def _parsed(template: str) -> tuple[str, list[tuple[str, list[tuple[str, str]], 
 
 
 def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects) -> str | None:
-    """A field of a body in words: None if it isn't set, and empty for a flag that is."""
+    """Formats the field ``name`` of a transaction in the template's ``form``. Returns None if the
+    field isn't set, and an empty string for a true flag."""
     value = getattr(body, name)
     if isinstance(value, bool):
         return "" if value else None
@@ -111,7 +122,7 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
         return None
     if form == "owner":
         owner = subjects.owners.get(value, sender)
-        # Between a party's own accounts, only the account says where the amount goes.
+        # If the sender owns this account too, the owner's name would say nothing.
         return account_label(value, subjects.owners) if owner == sender else owner
     if form == "foreign" and subjects.owners.get(value) == sender:
         return None
@@ -119,14 +130,14 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
         return account_label(value, subjects.owners)
     if form:
         return plural(value if isinstance(value, int) else len(value), form)
-    if isinstance(value, tx.Leg):
+    if isinstance(value, tx.Leg):  # one side of a trade
         giver = subjects.owners.get(value.source, value.source)
         return f"{subjects.units.text(value.amount.amount, value.amount.asset)} from {giver}"
     if isinstance(value, tx.Money):
         return subjects.units.text(value.amount, value.asset)
-    if name == "role" and value != "validator":  # its alias "client" would mislead here
+    if name == "role" and value != "validator":  # plain_role would call that role "client"
         return plain_role(value)
-    if name.endswith("_e4"):
+    if name.endswith("_e4"):  # a price or rate in ten-thousandths
         return f"{Decimal(value) / 10_000:,f}"
     if name in _QUANTITIES and isinstance(value, int):
         return subjects.units.text(value, subjects.asset_of(body))
@@ -150,7 +161,8 @@ def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> 
 
 
 def refusal_line(code: str, detail: str, body: tx.Body | None, subjects: Subjects) -> str:
-    """Why the ledger refused a transaction, with the detail in major units; empty for OK."""
+    """Says why the ledger refused a transaction, from its receipt's ``code`` and ``detail``.
+    Amounts are in major units. Returns an empty string for OK."""
     if code == OK:
         return ""
     from chainsim.support.text.receipts import explained

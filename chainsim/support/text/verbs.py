@@ -1,4 +1,9 @@
-"""Words the outcome of a verb, for the summary, the dashboard and the test kit."""
+"""Describes the outcome of a verb in words, for the summary, the dashboard and the test kit.
+
+A *verb* is a scripted action, such as ``pay`` or ``admit``, that sends one or more transactions
+(its *steps*). ``admit`` and ``expel`` give and take a *seat*, a place in the validator set.
+``move`` takes investors to another custodian; each investor's part of it is a *lane*.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +31,7 @@ _REMAINDERS: Final = {
     Remainder.OPEN_OFFER: "the offer stays open",
     Remainder.RESERVED_ORDER: "the offer stays unsettled, and the buyer's cash stays reserved",
 }
+"""The remark on each kind of unfinished business that a failed verb can leave on the ledger."""
 _SEATS: Final[dict[tuple[str, Seat], tuple[RemarkKind, str]]] = {
     ("admit", "taken"): ("success", "{} has caught up, and votes"),
     ("admit", "unused"): (
@@ -54,7 +60,7 @@ _SEATS: Final[dict[tuple[str, Seat], tuple[RemarkKind, str]]] = {
     ),
     ("revoke", "none"): ("success", "{} had no seat"),
 }
-"""By verb and its effect on a seat: the remark that says so, with a place for the subject."""
+"""(verb, what became of the seat) -> (kind of remark, its text with ``{}`` for the party)."""
 _LICENCE_CHANGES: Final = {
     "NOC_GRANTED": "no-objection certificate",
     "APPLIED": "application",
@@ -63,22 +69,23 @@ _LICENCE_CHANGES: Final = {
     "REVOKED": "revocation",
     "LAPSED": "lapsed certificate",
 }
-"""By state of a licence: the noun for the change to it."""
+"""State of a firm's licence -> the noun for the change to that state."""
 
 
 def with_unit(verb: Verb, units: Units) -> str:
-    """A verb as text, with the commodity's unit that the loader has taken out of its amount."""
+    """Formats a verb with the unit of a commodity's amount, such as ounces, which the scenario
+    loader has removed from it."""
     number, _, series = verb.subject.partition(" ")
     unit = units.series.get(series)
-    # A whole number beside a series counts minor units.
+    # An amount without a decimal point is in minor units, so the unit would be wrong.
     if unit not in COMMODITY_UNITS or unit == PLAIN_UNITS or "." not in number:
         return str(verb)
     return str(verb).replace(verb.subject, f"{number.rstrip('0').rstrip('.')} {unit} {series}", 1)
 
 
 def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> str:
-    """Why a verb ended at ``step`` although the ledger has not refused that."""
-    if outcome.code == E_DUP and verb.first:
+    """Explains why a verb failed at ``step`` although the ledger did not refuse that step."""
+    if outcome.code == E_DUP and verb.first:  # an earlier verb has the same idempotency key
         return f'the reference belongs to "{verb.first.spec}"'
     if outcome.code == E_UNVERIFIED:
         return f"the onboarding of {' or '.join(verb.newcomers)} has not succeeded"
@@ -99,7 +106,8 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
 
 
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """Describes the short delivery of an issue that was scaled down; empty for other outcomes."""
+    """Says how much arrived if a purchase got less than it ordered, because the offer was shared.
+    Returns an empty string for other outcomes."""
     if outcome.delivered is None or verb.purchase is None:
         return ""
     arrived = "nothing"
@@ -109,13 +117,15 @@ def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
 
 
 def unfinished_change(verb: PlannedVerb) -> str:
-    """What a verb still lacks although the ledger has accepted its change of seats."""
+    """Describes an ``admit`` or a removal of a validator that the ledger has accepted, but that has
+    not taken effect yet."""
     if verb.spec.admit:
         return f"the seat is granted, but {verb.spec.admit} can't vote yet"
     return "the removal of the seat is ordered, but not in force yet"
 
 
 def _leftover(left: Leftover, units: Units) -> str:
+    """Describes a holding that a move has left in the old account."""
     if left.kind == "coupon":
         return f"any unpaid coupon of {left.asset} that was recorded for {left.account}"
     text = f"{units.text(left.amount, left.asset)} {left.kind} in {left.account}"
@@ -125,6 +135,7 @@ def _leftover(left: Leftover, units: Units) -> str:
 
 
 def _change(body: tx.Body) -> str:
+    """Names a lasting change that a verb made before it failed."""
     match body:
         case tx.PartyRegister():
             return f"the registration of {body.id}"
@@ -143,12 +154,13 @@ def _change(body: tx.Body) -> str:
 
 
 def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """The text of all ``remarks``."""
-    return "; ".join(each.text for each in remarks(outcome, verb, units))
+    """Joins the texts of all ``remarks`` into one line."""
+    return "; ".join(note.text for note in remarks(outcome, verb, units))
 
 
 def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[Remark]:
-    """Yield remarks on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
+    """Yields the remarks on a verb's outcome: what a move or a failed verb has left behind, what
+    became of a seat, or that a stated `price` was not paid."""
     if outcome.leftovers:
         holdings = listed(_leftover(left, units) for left in outcome.leftovers)
         yield Remark("left-behind", f"left behind: {holdings}")
@@ -163,8 +175,11 @@ def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[R
         yield Remark("caveat", text)
     if outcome.changes:
         yield Remark("unfinished", f"not undone: {', '.join(map(_change, outcome.changes))}")
-    # These customers of a move can still send only through their old custodian.
+    # An entry node forwards a party's transactions. After a failed move, these customers can still
+    # send only through that of their old custodian.
     lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
     if outcome.code and lanes:
-        routes = listed(f"{it.customer} (via {', '.join(it.old_entry_nodes)})" for it in lanes)
+        routes = listed(
+            f"{lane.customer} (via {', '.join(lane.old_entry_nodes)})" for lane in lanes
+        )
         yield Remark("caveat", f"still dependent on the old custodian's entry node: {routes}")

@@ -1,4 +1,4 @@
-"""Business-day arithmetic over weekends and the holidays listed in genesis."""
+"""Business-day arithmetic. The argument ``closed`` has the market's weekend and holidays."""
 
 from __future__ import annotations
 

@@ -17,7 +17,8 @@ USUAL_WEEKEND: Final[Weekend] = (5, 6)
 
 
 class ClosedDays(msgspec.Struct, frozen=True):
-    """A weekend and holidays. It is not iterable, so that no set operation can drop the weekend."""
+    """A weekend and holidays, which support ``day in closed``. The class is deliberately not
+    iterable: converting it to a set of dates would lose the weekend."""
 
     holidays: frozenset[date] = frozenset()
     weekend: Weekend = USUAL_WEEKEND

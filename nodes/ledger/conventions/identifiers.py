@@ -1,4 +1,5 @@
-"""Check-digit validation of LEIs (parties) and ISINs (securities)."""
+"""Validates the check digits of Legal Entity Identifiers (LEIs), which identify institutions, and
+of International Securities Identification Numbers (ISINs)."""
 
 from __future__ import annotations
 

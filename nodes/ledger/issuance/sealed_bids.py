@@ -1,7 +1,11 @@
-"""Sealed bids: BID_COMMIT and BID_REVEAL, for series that require them.
+"""The ledger's transactions for sealed bids in a bond auction: BID_COMMIT and BID_REVEAL.
 
 Until the auction's ``closes_at``, dealers send only hashes, so validators cannot read the bids.
-From then until AUCTION_CLOSE, dealers reveal them. A bid that isn't revealed is void.
+From then until the transaction AUCTION_CLOSE, dealers reveal them. A bid that isn't revealed is
+void. A dealer's ``reference`` number links the two transactions of one bid.
+
+Each transaction has a class for its content and a function that executes it. The upper-case class
+attributes only tell reports how to describe and classify it; ``Body`` explains them.
 """
 
 from __future__ import annotations
@@ -23,6 +27,7 @@ from nodes.ledger.values.market_records import Auction
 __all__ = ["BidCommit", "BidReveal"]
 
 DOMAIN = "chainsim sealed bid"
+"""Included in the hash, so that it can't equal a hash that was made for another purpose."""
 
 
 def commitment_to(dealer: str, body: BidReveal) -> bytes:
@@ -86,4 +91,5 @@ def reveal(ctx: TxContext, body: BidReveal) -> None:
 
 
 def _key(ctx: TxContext, auction: Auction, reference: int) -> KeyOf[str, str, str, str]:
+    """The key under which the ledger's state stores the hash of the sender's bid."""
     return (COMMITMENT, auction.id, ctx.sender.id, str(reference))

@@ -1,7 +1,9 @@
-"""Idempotency keys: a sender's reference names one transaction for as long as the ledger lasts.
+"""Idempotency keys, which let a sender repeat a transaction without the risk of executing it twice.
 
-The first transaction with a reference executes, and the state keeps its result, also a refusal.
-Every later one is refused with E_DUP. If it has the same content, the detail repeats that result.
+A sender may give a transaction a *reference*, which names it for as long as the ledger lasts. The
+first transaction with that reference executes, and the ledger stores its result, even if that is a
+refusal. Every later one is refused with the code E_DUP. If it has the same content, its receipt's
+*detail* (the explanatory text) quotes the first result.
 """
 
 from __future__ import annotations
@@ -23,7 +25,8 @@ from nodes.ledger.values.records import Referenced
 
 CONFLICT: Final = "the reference belongs to another transaction"
 REPEAT: Final = "REPEAT"
-"""The code that summaries and exports show for a resubmitted transaction; receipts lack it."""
+"""The code that summaries and exports show for a resubmitted transaction, whose receipt has
+E_DUP."""
 _REPETITION: Final = (
     "repeats request {number} in block {height} at index {index} of chain {chain}: {code} {detail}"
 )
@@ -31,7 +34,8 @@ _REPETITION: Final = (
 
 
 def content_of(transaction: Transaction) -> bytes:
-    """The digest of what a transaction does: its body and units, but not its expiry."""
+    """Hash what a transaction does: its body and the units that it states for its amounts. The
+    expiry is left out, so a resubmission may have a later one."""
     return digest_of("referenced", encode(transaction.body), transaction.units or ())
 
 
@@ -74,7 +78,8 @@ def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | N
 
 
 def first_result(detail: str) -> Referenced | None:
-    """Parse the original result from the detail of a resubmission's receipt; else None."""
+    """Parse the original result from the detail of a resubmission's receipt. Returns None for any
+    other detail. The result's ``content`` is empty, since the detail lacks it."""
     if not (fields := details.split(_REPETITION, detail)):
         return None
     try:

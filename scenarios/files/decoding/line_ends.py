@@ -1,7 +1,8 @@
-"""Finds the lines of a text file.
+"""Normalises the line ends of a user's CSV or iCalendar file before it is split into lines.
 
-``str.splitlines`` also cuts at form feeds, U+0085 and U+2028, which are ordinary characters in a
-cell of CSV (RFC 4180, section 2) and in a property of iCalendar (RFC 5545, section 3.1).
+``str.splitlines`` won't do. It also cuts at form feeds, U+0085 and U+2028, which are ordinary
+characters in a cell of CSV (RFC 4180, section 2) and in a property of iCalendar (RFC 5545, section
+3.1).
 """
 
 from __future__ import annotations
@@ -22,14 +23,16 @@ def with_line_feeds(text: str) -> str:
     if not others:
         return text
     if "\n" not in _QUOTED.sub("", text).strip():
-        # The file has its own line end, such as U+0085 in a text that was converted from EBCDIC.
+        # The file has no line feeds between rows, so its commonest other break must end them. An
+        # example is U+0085 in a text that was converted from EBCDIC.
         text = text.replace(max(others, key=text.count), "\n")
     # A page break before a row is no part of the first cell, which may begin with a quotation mark.
     return re.sub(f"(?m)^[{_OTHER_BREAKS}]+", "", text)
 
 
 def unfolded(data: bytes, max_lines: int) -> bytes:
-    """Join the folded lines of an iCalendar file; a fold may split the bytes of a character.
+    """Join the *folded* lines of an iCalendar file: a line that begins with a space or tab
+    continues the previous one. This works on bytes, because a fold may split a character.
 
     Each continuation leaves an empty line, so that all lines keep their numbers. Other files, and
     those with more than ``max_lines``, are returned unchanged.

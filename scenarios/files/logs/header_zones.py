@@ -1,4 +1,8 @@
-"""Reads the time zone in the header of a log's times or deadlines, as in "Time (UTC)"."""
+"""Reads the time zone from a column header of a user's transaction log, as in "Time (UTC)".
+
+A *log* is a table of payments or trades that a scenario imports. A zone in a header is applied only
+if it is unambiguous. Otherwise the user gets a warning that says how to state it.
+"""
 
 from __future__ import annotations
 
@@ -30,11 +34,12 @@ _DASH: Final = re.compile("[\u2010-\u2014\u2212]")
 
 
 def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzinfo | None:
-    """The zone that the header of the column ``key`` names beyond doubt; otherwise None."""
+    """Return the zone that the header of the column ``key`` names beyond doubt, or None. ``market``
+    is the scenario's own zone, whose abbreviations in ``year`` count as unambiguous."""
     header = _DASH.sub("-", table.headers.get(key, ""))
     if market and (offset := _UTC_OFFSET.search(header)):
         return zone_of(offset[0])
-    unit = table.units.get(key, "").split()
+    unit = table.units.get(key, "").split()  # the words of the header's unit, such as "utc"
     for word in unit:
         if word in HEADER_ZONES:
             return region_of(word)
@@ -47,7 +52,8 @@ def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzi
 
 
 def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: bool) -> None:
-    """Warn if a header in which ``header_zone`` found no zone seems to name one."""
+    """Warn if a header in which ``header_zone`` found no zone seems to name one, and suggest the
+    option that would apply it. ``has_dates`` says whether the log gives dates."""
     header = _DASH.sub("-", table.headers.get(key, ""))
     first_day = options.first_day or USUAL_START
     for name in _ZONE_LIKE.findall(header) + _CITY_LIKE.findall(header):
@@ -57,7 +63,7 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
         cause = f"{quoted(name)} in the header {quoted(header)} has no effect, but may be a time "
         cause += f"zone ({listed(meanings)})"
         condition = f"to convert from {meanings[0]}"
-        if key == "deadline":  # a default zone would move the times too
+        if key == "deadline":  # the option for a default zone would also shift the column of times
             options.summary.warn(f"{cause}; {condition}, write that after each deadline")
             continue
         defaults = {"zone": meanings[0]}
@@ -67,7 +73,8 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
 
 
 def _meanings(name: str, header: str, year: int) -> list[str]:
-    """The zones or offsets that a word of a header means anywhere in the world."""
+    """Return the zones or offsets that the word ``name`` of a header could mean anywhere in the
+    world."""
     if name.istitle() and "/" not in name:  # a city, as in "Time (New York)"
         ending = "/" + name.replace(" ", "_")
         return sorted(zone for zone in available_timezones() if zone.endswith(ending))

@@ -1,7 +1,7 @@
-"""Reads the column of a log that marks its urgent payments.
+"""Finds the urgent payments in a *log*, a user's table of payments that a scenario imports.
 
-Systems disagree on whether "High" is above "Urgent", or 1 above 99. So no header or value has a
-meaning of its own: the options name the column, and its urgent values.
+Payment systems disagree on whether "High" is above "Urgent", or 1 above 99. So nothing is guessed:
+the user's options for the file must name the column of priorities, and its urgent values.
 """
 
 from __future__ import annotations
@@ -22,8 +22,9 @@ def urgent_values(table: Table, options: Reading) -> frozenset[str]:
         return frozenset()
 
     cells = [priority_of(record) for record in table.records]
-    column = commonest(table.headers.get("priority", "priority"), cells)
+    column = commonest(table.headers.get("priority", "priority"), cells)  # describes it in messages
     if not options.urgent:
+        # Refuse the file, and show the option to add; ``OPEN`` marks the value to fill in.
         question = OptionNeeded("say which priorities are urgent", urgent=[OPEN])
         question.details = [column]
         question.examples = [{"urgent": cells[:1]}]

@@ -1,4 +1,7 @@
-"""Finds names that differ only by accents, punctuation or one typing mistake."""
+"""Finds names that differ only by accents, punctuation or one typing mistake.
+
+The scenario loader uses this to notice that two spellings probably mean the same city.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,8 @@ _TYPO_LENGTHS: Final = range(4, 40)
 
 def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
     """Yield (earlier name, name) for each name that resembles an earlier one."""
-    # A register may name thousands of towns, too many to compare each pair.
+    # There may be thousands of names, too many to compare each pair. So two names count as similar
+    # if they share one of their ``_patterns``.
     seen: dict[str, str] = {}
     for name in dict.fromkeys(names):
         patterns = list(_patterns(name))
@@ -24,7 +28,8 @@ def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
 
 
 def _patterns(name: str) -> Iterator[str]:
-    """The bare name, and its variants with one mistake; "?" stands for any letter."""
+    """Yield the name without case, accents and punctuation, and then its variants with one mistake.
+    "?" stands for any letter."""
     decomposed = unicodedata.normalize("NFKD", name.casefold())
     plain = "".join(char for char in decomposed if not unicodedata.combining(char))
     words = re.findall(r"\d+|[^\W\d_]+", plain)

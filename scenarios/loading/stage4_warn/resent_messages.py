@@ -1,4 +1,8 @@
-"""Advises on faults that drop or corrupt messages on links that retransmit them."""
+"""Warns of a scenario's faults that can't drop or corrupt messages as their author expects.
+
+On TCP-like (*ordered*) links, a lost or damaged message is sent again, so such a fault only delays
+it.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ def resent_message_advice(scenario: Scenario) -> Iterator[AdviceText]:
 
 def retransmission_note(scenario: Scenario, fault: Fault) -> str:
     """Say what a fault does instead of dropping or corrupting; empty if it does what it says."""
-    needs_order = declared(scenario).links == "ordered"
+    needs_order = declared(scenario).links == "ordered"  # the consensus protocol requires them
     if not needs_order and scenario.network.transport in (None, "datagram"):
         return ""
     if isinstance(fault, Mangle) and fault.drop:

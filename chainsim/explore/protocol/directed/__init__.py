@@ -26,9 +26,10 @@ would omit A from their view-change messages after a restart, so both restart. T
 proposes the rival B, and n4 decides it.
 
 Such an experiment on a copy is a *trial*. Most restarts, early time-outs and forgeries are used
-only if a trial shows an effect. An external program can't be copied, so its directed runs
-lack these three. Every real step goes through the kernel, which enforces the fault model and judges
-the run. A wrong guess of the search therefore costs time, but can't cause a false alarm.
+only if a trial shows an effect. A protocol that runs as an external program can't be copied, so its
+directed runs lack these three. Every real step goes through the *kernel*, the small simulator that
+runs the nodes, enforces the fault model and judges the run. A wrong guess of the search therefore
+costs time, but can't report a failure of a correct protocol.
 
 The modules, in reading order:
 

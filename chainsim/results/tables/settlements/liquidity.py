@@ -1,8 +1,10 @@
-"""Each party's largest net debit of each day, from the postings of the chain.
+"""Measures how much cash each party (a bank, for example) needs during each day.
 
-This is the "daily maximum intraday liquidity usage" of the Basel Committee's monitoring tools
-(BCBS 248, 2013). Cash counts as spent from the moment at which it is reserved. Credit is a way to
-fund a net debit, so neither a draw nor a repayment changes it.
+A party's *net debit* is what it has paid minus what it has received since the day began. The day's
+peak is the "daily maximum intraday liquidity usage" of the Basel Committee's monitoring tools (BCBS
+248, 2013). It is computed from the *postings*, the balance changes in the ledger's receipts. Cash
+counts as spent from the moment at which it is reserved. Credit is a way to fund a net debit, so
+neither a draw nor a repayment changes it.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ class LiquidityMeter:
     """Follows the net position of each party in each currency, which starts each day at zero."""
 
     def __init__(self, books: Books, day_at: Callable[[int], date | None]) -> None:
+        """``books`` has the chain's accounts, and ``day_at`` gives the date at a virtual time."""
         self._books: Final = books
         self._day_at: Final = day_at
         self._at_us = -1
@@ -59,8 +62,10 @@ class LiquidityMeter:
                 self._debits[position] -= posting.delta
                 if posting.delta < 0:
                     debited.append(position)
+        # Cancel the postings of credit that was drawn or repaid.
         for change in debt_changes(self._books, receipt):
             self._debits[change.bank, change.currency] += change.amount
         for position in debited:
-            if (debit := self._debits[position]) > self.peaks.get(key := (self._day, *position), 0):
+            key, debit = (self._day, *position), self._debits[position]
+            if debit > self.peaks.get(key, 0):
                 self.peaks[key] = debit
