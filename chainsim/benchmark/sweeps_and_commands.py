@@ -25,7 +25,7 @@ from chainsim.explore.generate.market.ledger import LEDGER
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.runner import sweep
 from chainsim.support import wall_clock
 from chainsim.support.system import IS_WINDOWS
@@ -79,7 +79,7 @@ def exploring_ledger(seeds: int) -> Work:
 
 def _timed_sweep(job: Job, seeds: int, unit: str) -> Work:
     run_chunk(job, 0, 2)  # Warm up, so that lazy loading is not timed.
-    totals = sweep(job, 0, seeds, Here())
+    totals = sweep(job, 0, seeds, InProcessExecutor())
     if totals.failures:
         raise BenchmarkFailed(f"seed {totals.first_failure} of {job.base.name} breaks a property")
     return Work(

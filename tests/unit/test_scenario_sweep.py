@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from scenarios import loader
 from tools.acceptance import scenarios
 from tools.acceptance.command import Scale
@@ -39,7 +39,7 @@ def played(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[tuple[str, i
         return BAD if (name, seed) == ("primary-crash", 2) else GOOD
 
     monkeypatch.setattr(scenarios, "play", pretend)
-    monkeypatch.setattr(scenarios, "executor_for", lambda jobs: Here())
+    monkeypatch.setattr(scenarios, "executor_for", lambda jobs: InProcessExecutor())
     monkeypatch.setattr(scenarios, "JOURNALS", tmp_path)
     return calls
 

@@ -16,7 +16,7 @@ from typing import Any, Final
 from chainsim.explore.sweep.cluster import PREFIX, NoCluster, dask_executor
 from chainsim.explore.sweep.determinism import Twice
 from chainsim.explore.sweep.pools import (
-    Here,
+    InProcessExecutor,
     OnDemand,
     WithoutMain,
     Workers,
@@ -93,7 +93,7 @@ def workers(
     elif where == LOCAL and on_fallback and jobs > 1:
         with ExitStack() as pools:
             started = workers_if_possible(jobs, pools, on_fallback)
-            yield (started, jobs) if started else (Here(), 1)
+            yield (started, jobs) if started else (InProcessExecutor(), 1)
     elif where == LOCAL:
         with executor_for(jobs) as pool:
             yield (WithoutMain(pool) if jobs > 1 else pool), jobs

@@ -36,7 +36,7 @@ START_S: Final = 60.0
 _MAIN_LOCK: Final = threading.Lock()
 
 
-class Here(Executor):
+class InProcessExecutor(Executor):
     """Runs each task at once, in this process."""
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
@@ -109,7 +109,7 @@ class OnDemand(Executor):
         self._start_workers: Final = start_workers
         self._has_tried = False
         self._start_ns: Final = wall_clock.now_ns()
-        self._current: Executor = Here()
+        self._current: Executor = InProcessExecutor()
         self.has_workers = False
 
     def expect(self, remaining_s: float) -> None:
@@ -193,5 +193,5 @@ def _end_with_parent() -> None:
 def executor_for(jobs: int) -> Executor:
     """Return an in-process executor for one job, or else a pool of ``jobs`` processes."""
     if jobs == 1:
-        return Here()
+        return InProcessExecutor()
     return Workers(jobs)

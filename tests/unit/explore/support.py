@@ -10,7 +10,7 @@ from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import load, load_text
@@ -83,7 +83,7 @@ def facts(found: Sweep) -> tuple[object, ...]:
     return found.runs, found.failures, found.digest, found.coverage, found.findings.groups
 
 
-class Backwards(Here):
+class Backwards(InProcessExecutor):
     """An executor that completes tasks in reverse order."""
 
     WAITS = 3

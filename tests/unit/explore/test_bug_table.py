@@ -11,7 +11,7 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import BASE, Mutant, Planted, planted
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.support.exit_codes import Refused
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
@@ -190,7 +190,7 @@ class Watched:
 
 def hunted(plan: Plan, mutants: list[Mutant], journal: Journal) -> list[str]:
     watched = Watched()
-    with Here() as executor:
+    with InProcessExecutor() as executor:
         for _ in hunt_all(plan, mutants, journal, executor, watched):  # type: ignore[arg-type]
             pass
     return watched.titles

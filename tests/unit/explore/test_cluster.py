@@ -22,7 +22,7 @@ from chainsim.explore.sweep import cluster_workers, executors
 from chainsim.explore.sweep.chunks import CHUNK
 from chainsim.explore.sweep.cluster_code import PACKAGES
 from chainsim.explore.sweep.journal import NAME
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.terminal import render
@@ -228,7 +228,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(
     assert [line.partition(" came late and gets no seeds: ")[2] for line in said] == [
         "it has another version of chainsim: its runs would differ."
     ]
-    assert (found.lost, found.digest) == ("", sweep(job, 0, CHUNK + 1, Here()).digest)
+    assert (found.lost, found.digest) == ("", sweep(job, 0, CHUNK + 1, InProcessExecutor()).digest)
 
 
 @pytest.mark.acceptance

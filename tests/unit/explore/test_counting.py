@@ -12,7 +12,7 @@ from chainsim.checks.base import CheckResult, Finding
 from chainsim.explore.sweep import chunks, outcome, strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.runs.build import Simulation
@@ -44,7 +44,9 @@ def scripted(monkeypatch):
 def swept(folder, seeds, limit_s=None, **settings):
     job = a_job(**settings)
     with closing(Journal(folder, job, resume=True)) as journal:
-        return report(job, 0, {}, sweep(job, 0, seeds, Here(), journal=journal, limit_s=limit_s))
+        return report(
+            job, 0, {}, sweep(job, 0, seeds, InProcessExecutor(), journal=journal, limit_s=limit_s)
+        )
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ import pytest
 
 from chainsim.explore.sweep import executors, pools
 from chainsim.explore.sweep.executors import workers
-from chainsim.explore.sweep.pools import Here, OnDemand
+from chainsim.explore.sweep.pools import InProcessExecutor, OnDemand
 from chainsim.explore.sweep.runner import sweep
 from chainsim.support import wall_clock
 from tests.unit.explore.support import QUICK, a_job, facts
@@ -24,7 +24,7 @@ from tests.unit.explore.support import QUICK, a_job, facts
 )
 def test_workers_start_only_for_long_work(monkeypatch, elapsed_s, remaining_s, starts):
     monkeypatch.setattr(wall_clock, "seconds_since", lambda _: elapsed_s)
-    executor = OnDemand(Here)
+    executor = OnDemand(InProcessExecutor)
     executor.expect(remaining_s)
     assert executor.has_workers == starts
 
@@ -51,7 +51,7 @@ def test_a_sweep_whose_workers_cannot_start_continues_and_says_so_once(monkeypat
     notes = []
     with workers(None, say=notes.append) as (executor, jobs):
         found = sweep(a_job(), 15, 18, executor, jobs=jobs, limit_s=600)  # one seed at a time
-    assert facts(found) == facts(sweep(a_job(), 15, 18, Here()))
+    assert facts(found) == facts(sweep(a_job(), 15, 18, InProcessExecutor()))
     [note] = notes
     assert note.endswith("so the work continues in one process.")
 
@@ -60,7 +60,7 @@ def test_workers_that_die_at_their_start_are_given_up(monkeypatch, tmp_path):
     monkeypatch.setattr(spawn, "get_command_line", lambda **_: [sys.executable, "-S", "-c", ""])
     notes = []
     with workers(2, on_fallback=notes.append) as (executor, jobs):
-        assert (type(executor), jobs, len(notes)) == (Here, 1, 1)
+        assert (type(executor), jobs, len(notes)) == (InProcessExecutor, 1, 1)
 
 
 def test_jobs_that_the_user_chose_fail_with_a_remedy(chainsim, no_workers):
@@ -96,4 +96,4 @@ def test_a_sweep_has_the_same_result_whether_or_not_it_moves(monkeypatch, long_w
     with workers(None) as (executor, jobs):
         found = sweep(a_job(), 15, 18, executor, jobs=jobs)  # two chunks
     assert executor.has_workers == has_workers
-    assert facts(found) == facts(sweep(a_job(), 15, 18, Here()))
+    assert facts(found) == facts(sweep(a_job(), 15, 18, InProcessExecutor()))

@@ -17,7 +17,7 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.journal import Journal, folder_of, job_digest
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.states import ProtocolStates
 from chainsim.explore.sweep.strategies import drawn
@@ -46,7 +46,7 @@ def _small_generations(monkeypatch: pytest.MonkeyPatch) -> None:
 @cache
 def whole() -> Sweep:
     """Three generations with a mutant."""
-    return sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here())
+    return sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, InProcessExecutor())
 
 
 @pytest.mark.slow
@@ -62,7 +62,7 @@ def test_a_coverage_sweep_has_the_same_result_with_any_number_of_jobs(
 
     job = a_job(COVERAGE, mutant=COMMIT_BUG)
     last = 3 * CHUNK + 2
-    one, several = sweep(job, 0, last, Here()), sweep(job, 0, last, Pairs(), jobs=2)
+    one, several = sweep(job, 0, last, InProcessExecutor()), sweep(job, 0, last, Pairs(), jobs=2)
     assert facts(one) == facts(several)
     assert one.states == several.states > 0
 
@@ -78,11 +78,11 @@ def test_a_resumed_coverage_sweep_equals_an_uninterrupted_one(tmp_path: Path) ->
             raise Interrupted
 
     journal = Journal(folder_of(tmp_path, job), job, resume=False)
-    part = sweep(job, 0, SEEDS, Here(), journal=journal, tell=enough)
+    part = sweep(job, 0, SEEDS, InProcessExecutor(), journal=journal, tell=enough)
     journal.close()
     assert part.interrupted
     journal = Journal(folder_of(tmp_path, job), job, resume=True)
-    rest = sweep(job, 0, SEEDS, Here(), journal=journal)
+    rest = sweep(job, 0, SEEDS, InProcessExecutor(), journal=journal)
     journal.close()
     assert (facts(rest), rest.states) == (facts(uncut), uncut.states)
     assert rest.resumed == part.runs
@@ -101,7 +101,9 @@ def test_first_seed_changes_the_journal_digest_only_for_the_coverage_strategy() 
 @pytest.mark.usefixtures("shared_seeds")
 def test_a_coverage_failure_stores_a_scenario_that_reproduces_it(monkeypatch) -> None:
     monkeypatch.setattr(Outcome, "key", property(lambda run: run.seed))  # a group for each failure
-    groups = sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here()).findings.groups
+    groups = sweep(
+        a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, InProcessExecutor()
+    ).findings.groups
     later = [group for group in groups if group.seed >= CHUNK]
     assert later, "a bug that is found again and again"
     for group in (groups[0], *later[:2]):

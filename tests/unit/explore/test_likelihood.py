@@ -23,7 +23,7 @@ from chainsim.explore.shrink.likelihood import (
     reseeded,
 )
 from chainsim.explore.sweep.outcome import NothingFails, run_scenario
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import Simulation, build
 from chainsim.support.exit_codes import Interrupted
@@ -56,7 +56,7 @@ def failing() -> Scenario:
 def curve() -> Likelihood:
     scenario = failing()
     with planted(FORK):
-        return likelihood(scenario, "agreement", Here(), **SMALL)
+        return likelihood(scenario, "agreement", InProcessExecutor(), **SMALL)
 
 
 def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
@@ -145,14 +145,14 @@ def test_finding_ends_a_reseeded_run_unless_it_is_about_liveness(name: str, is_f
 def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
     assert reseeded(failing(), 100_000, 1).found == ()
     with pytest.raises(NothingFails, match="it violates nothing"):
-        likelihood(failing(), "", Here(), points=2, tries=1)
+        likelihood(failing(), "", InProcessExecutor(), points=2, tries=1)
     with planted(FORK), pytest.raises(NothingFails, match="not money"):
-        likelihood(failing(), "money", Here(), points=2, tries=1)
+        likelihood(failing(), "money", InProcessExecutor(), points=2, tries=1)
 
 
 @pytest.mark.slow
 def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
-    class OneByOne(Here):
+    class OneByOne(InProcessExecutor):
         """Runs the first task and leaves the others pending."""
 
         given = 0

@@ -12,7 +12,7 @@ import chainsim as api
 from chainsim import __version__
 from chainsim.explore.sweep import journal, recorded_failures
 from chainsim.explore.sweep.outcome import Found, Outcome
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import load, resolved_toml
@@ -175,7 +175,7 @@ def test_a_failure_outlasts_a_sweep_that_ends_before_its_seed(tmp_path, monkeypa
     def failures(code, last, limit_s=None):
         monkeypatch.setattr(journal, "joint_digest", lambda _: code)
         with closing(journal.Journal(tmp_path, job, resume=True)) as opened:
-            found = sweep(job, 0, last, Here(), journal=opened, limit_s=limit_s)
+            found = sweep(job, 0, last, InProcessExecutor(), journal=opened, limit_s=limit_s)
         return found.failures, found.seeds_left
 
     assert failures("first", 1) == (1, 0)

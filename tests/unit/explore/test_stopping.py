@@ -20,7 +20,7 @@ from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep import strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.terminal import caveats, headline
@@ -60,7 +60,9 @@ def in_seed(monkeypatch):
 def swept(folder, executor=None, *, resume=True, tell=bool, **options):
     job = a_job("random")
     with closing(Journal(folder, job, resume=resume)) as journal:
-        found = sweep(job, 0, 5, executor or Here(), journal=journal, tell=tell, **options)
+        found = sweep(
+            job, 0, 5, executor or InProcessExecutor(), journal=journal, tell=tell, **options
+        )
     return report(job, 0, {}, found)
 
 
@@ -81,7 +83,7 @@ def test_seed_that_is_cut_short_is_not_judged_and_runs_again(in_seed, clock, tmp
 
 @pytest.mark.slow
 def test_seeds_that_finished_after_a_slow_one_are_kept(in_seed, clock, tmp_path):
-    class SlowFirst(Here):
+    class SlowFirst(InProcessExecutor):
         def submit(self, fn, /, *args):
             return super().submit(fn, *args) if args[1] else Future()
 
@@ -135,7 +137,9 @@ def test_journal_knows_whether_a_sweep_will_use_it(in_seed, clock, tmp_path, fir
     job = a_job("random")
     with closing(Journal(tmp_path, job, resume=True)) as journal:
         promised = journal.has_results(first, last)
-        assert promised == bool(sweep(job, first, last, Here(), journal=journal).resumed)
+        assert promised == bool(
+            sweep(job, first, last, InProcessExecutor(), journal=journal).resumed
+        )
 
 
 def test_results_saved_under_another_schema_are_dropped(in_seed, clock, tmp_path):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.explore.sweep.pools import Here, WithoutMain, Workers
+from chainsim.explore.sweep.pools import InProcessExecutor, WithoutMain, Workers
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.terminal import caveats
@@ -87,7 +87,7 @@ def test_a_folder_that_hides_no_loaded_module_keeps_its_place(monkeypatch, tmp_p
 
 
 def reported(own):
-    return report(own, 0, {}, sweep(own, 0, 1, Here()))
+    return report(own, 0, {}, sweep(own, 0, 1, InProcessExecutor()))
 
 
 def test_a_sweep_that_repeated_no_run_says_so_and_names_the_option():

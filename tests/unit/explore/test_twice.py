@@ -16,7 +16,7 @@ from chainsim.explore.sweep.determinism import CHECK, Twice, compared
 from chainsim.explore.sweep.executors import workers
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
-from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.pools import InProcessExecutor
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.terminal import _sweep
@@ -49,19 +49,25 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
 
 
 def test_determinism_check_detects_state_that_leaks_between_runs() -> None:
-    assert sweep(suspect(3), 0, MORE_SEEDS, Twice(Here(), Here())).failures
-    assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
-    assert sweep(suspect(3), 0, MORE_SEEDS, Here()).failures == 0, "once is not enough"
+    assert sweep(
+        suspect(3), 0, MORE_SEEDS, Twice(InProcessExecutor(), InProcessExecutor())
+    ).failures
+    assert (
+        sweep(suspect(1), 0, SEEDS, Twice(InProcessExecutor(), InProcessExecutor())).failures == 0
+    )
+    assert sweep(suspect(3), 0, MORE_SEEDS, InProcessExecutor()).failures == 0, "once is not enough"
 
 
 def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without() -> None:
     job = a_job(mutant=COMMIT_BUG)
-    once = sweep(job, 0, SEEDS, Here())
+    once = sweep(job, 0, SEEDS, InProcessExecutor())
     assert once.failures
-    assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(once)
+    assert facts(sweep(job, 0, SEEDS, Twice(InProcessExecutor(), InProcessExecutor()))) == facts(
+        once
+    )
     first = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
-    twice = sweep(first, 0, SEEDS, Twice(Here(), Here()))
-    assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
+    twice = sweep(first, 0, SEEDS, Twice(InProcessExecutor(), InProcessExecutor()))
+    assert facts(twice) == facts(sweep(first, 0, SEEDS, InProcessExecutor()))
 
 
 def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
@@ -76,14 +82,14 @@ def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     assert compared(chunk, chunk) is chunk
 
 
-class Waiting(Here):
+class Waiting(InProcessExecutor):
     """An executor whose tasks never start."""
 
     def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         return Future()
 
 
-class Broken(Here):
+class Broken(InProcessExecutor):
     def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         future: Future[Any] = Future()
         future.set_exception(OSError("a wire was cut"))
@@ -96,7 +102,7 @@ def test_future_of_a_chunk_run_on_two_executors_cancels_both_and_propagates_erro
     half: Future[Chunk] = Twice(Waiting(), Broken()).submit(run_chunk, a_job(), 0, 1)
     assert not half.cancel()
     with pytest.raises(OSError, match="wire"):
-        Twice(Here(), Broken()).submit(run_chunk, a_job(), 0, 1).result(timeout=5)
+        Twice(InProcessExecutor(), Broken()).submit(run_chunk, a_job(), 0, 1).result(timeout=5)
 
 
 def test_sweep_with_the_determinism_check_uses_a_separate_journal() -> None:
