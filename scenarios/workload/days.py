@@ -15,6 +15,7 @@ import msgspec
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import MAX_RATE_E4
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.genesis_spec import foreign, rates_per_usd
@@ -136,7 +137,10 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
                 rates[f"{path}.{code}"] = rate
         for field, rate in rates.items():
             try:
-                if not 0 < ten_thousandths(rate) <= 10**9:
+                rate_e4 = ten_thousandths(rate)
+                if rate_e4 <= 0:
                     raise UnitError("expected a rate above zero")
+                if rate_e4 > MAX_RATE_E4:
+                    raise UnitError(f"expected a rate of at most {MAX_RATE_E4 // 10_000:,}")
             except UnitError as error:
                 yield ScenarioError(field, str(error))
