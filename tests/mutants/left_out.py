@@ -170,7 +170,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a STATUS with less progress than before is never answered",
         "liveness",
-        ((CatchUp, "on_status", "before is not None and speaks and", "before is not None and"),),
+        ((CatchUp, "on_status", "None and was_heard_lately and", "None and"),),
     ),
     (
         "who returns asks the committee that it knew alone",
