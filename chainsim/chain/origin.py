@@ -36,11 +36,13 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     """The message type of the votes that decide a block. It is empty if the protocol shows no
     signed votes, and None if only the protocol's own code knows what its votes sign."""
     evidence_rules: str | None
-    """The built-in protocol that judges evidence of misbehaviour as this one does, if any."""
+    """The built-in protocol whose rules for evidence of misbehaviour apply to this chain, if
+    any."""
     is_seeded: bool
     """Whether the keys derive from a scenario's seed, so that anyone can sign with them."""
     fast_keys: tuple[bytes, ...] = ()
-    """The secrets of ``fast``, a cheap signature scheme for simulations that verifies with them."""
+    """The secret keys, if the chain uses ``fast``: a cheap simulated scheme that needs them to
+    verify."""
     later_release: str = ""
     """A hint to append to errors if a later release seems to have written the genesis."""
 
@@ -51,9 +53,9 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Extent(NamedTuple):
-    """The size of a chain when it was written, against which verification finds lost rows.
+    """The size of a chain when it was written, so that verification can notice lost rows.
 
-    Not every checkpoint gets a quorum of signatures, so only their number shows that one was lost.
+    Checkpoints are counted because a gap among them proves nothing: some never get a quorum.
     """
 
     blocks: int

@@ -1,4 +1,9 @@
-"""Checks that every event listed in ``expect.sometimes`` occurred."""
+"""Checks that every event listed in a scenario's ``expect.sometimes`` happened at least once.
+
+This is a coverage check: a scenario about view changes proves nothing if none occurs. An event is
+one of the general names in ``COVERAGE``, a *milestone* that the protocol reports (such as
+"prepared"), or a kind of fault, which counts only if it had an effect.
+"""
 
 from __future__ import annotations
 
@@ -38,8 +43,7 @@ HIDDEN: Final = (
 NOT_APPLICABLE: Final = "not applicable to this protocol"
 
 COVERAGE: Final = SOMETIMES
-"""Events that ``expect.sometimes`` can name, besides milestones and fault kinds. A fault counts
-only if it had an effect."""
+"""The general events, such as "view-change" or "crash", which ``Events`` recognises."""
 
 
 class Events:
@@ -96,14 +100,15 @@ class Sometimes(Check):
         names = tuple(name for name in context.sometimes if name not in self._hidden)
         self._is_applicable: Final = bool(names) or not self._hidden
         self._advised: Final = set(context.advisory.sometimes)
-        """The events of ``expect.advisory``, whose absence is reported but fails nothing."""
+        """The events listed in ``expect.advisory``. A missing one is reported, but is no
+        failure."""
         self._advised.difference_update(hidden_events(self._advised, context.protocol))
         self._misses_advised = False
         names = (*names, *self._advised)
         self._events: Final = Events()
         self._missing = {name for name in names if name in COVERAGE}
         self._missing_names = {name for name in names if name not in COVERAGE}
-        """The awaited protocol milestones and fault kinds; ``_missing`` has the other events."""
+        """The milestones and fault kinds not seen yet; ``_missing`` has the general events."""
         self._idle: dict[str, str] = {}
         """Fault kind -> the reason why the fault had no effect."""
         self._seen: list[str] = []
@@ -115,14 +120,14 @@ class Sometimes(Check):
             self.subscribes = ()
 
     def on_record(self, record: Record) -> None:
-        # To recognise a retransmission costs memory for each request.
+        # Recognising a retransmission costs memory for each request, so do it only if required.
         if self._missing and (type(record) is not Signed or "retransmission" in self._missing):
             name = self._events.name_of(record)
             if name in self._missing:
                 self._missing.remove(name)
                 self._seen.append(name)
         if self._missing_names:
-            name = _own_name(record)
+            name = _milestone_or_fault(record)
             if type(record) is FaultTouched and not record.touched:
                 self._idle[record.kind] = record.nothing
             if name in self._missing_names:
@@ -151,6 +156,7 @@ class Sometimes(Check):
         return replace(result, applicable=self._is_applicable, unseen=self._unseen)
 
     def empty(self) -> str:
+        """Return the reason why the check can give no verdict, or "" if it can."""
         if not self._is_applicable:
             return f"the protocol shows no {', '.join(self._hidden)}"
         if self._awaited:
@@ -158,6 +164,7 @@ class Sometimes(Check):
         return "" if self.context.sometimes else "the scenario names no event that must happen"
 
     def held(self) -> str:
+        """Describe what was seen, for the report of a check that passed."""
         parts = (("seen", self._seen), (NOT_APPLICABLE, self._hidden))
         return "; ".join(f"{label}: {', '.join(names)}" for label, names in parts if names)
 
@@ -167,7 +174,7 @@ def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
     return [name for name in names if name in HIDDEN and protocol.opaque]
 
 
-def _own_name(record: Record) -> str:
+def _milestone_or_fault(record: Record) -> str:
     """The milestone that a record reports, or the kind of a fault that had an effect, or ""."""
     if type(record) is Reached:
         return record.event

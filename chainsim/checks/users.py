@@ -2,6 +2,9 @@
 
 The user subclasses ``chainsim.Check`` and defines any of the *hooks* ``on_block``, ``on_vote`` and
 ``on_view_change``. This adapter converts trace records to the simple values that the hooks take.
+
+If the chain forks, the *suite* (the set of all checks) judges each branch separately. The user's
+check is then restarted, and shown the blocks of the other branch.
 """
 
 from __future__ import annotations
@@ -32,41 +35,46 @@ ENTERED: Final = "new-view-entered"
 
 
 class UsersCheck(ChainProperty):
-    """Adapts the ``chainsim.Check`` called ``name`` to the suite. Its exceptions end the run."""
+    """Runs the user's check called ``name`` within the suite. An exception in it ends the run."""
 
     def __init__(self, context: CheckContext, name: str) -> None:
         super().__init__(context)
         self.name = name  # type: ignore[misc]
         self._hooks: Final = hooks_of(find_check(name))
         self._guard: Final = Guard()
+        """Calls the user's code."""
         self._has_raised = False
         self._steps: Final[list[Signed | Reached]] = []
-        """All votes and view changes, if the check also follows blocks and so may be restarted."""
+        """All votes and view changes so far, kept to be shown again after a restart."""
         self._begin()
 
     def _begin(self) -> None:
+        """Create a fresh instance of the user's class, and start again from the genesis."""
         assert self.context.genesis is not None
         self._check = self._guard.call(find_check(self.name))
         self._calls = Counter[str]()
-        # Keep separate books: the suite's may be several blocks ahead, or unused without assets.
+        # Replay the blocks into a private copy of the ledger's state (``Audit.books``). The suite's
+        # copy may be several blocks ahead, and is not kept up in a run without assets.
         self._audit = Audit(self.context, self.context.genesis, (), trusts_queue=True)
-        self._early: dict[Sequence, tuple[Executed, Block]] = {}
+        self._early_blocks: dict[Sequence, tuple[Executed, Block]] = {}
         """Blocks that were reported before their predecessors, by height."""
         self._height: Sequence = 0
         self._asked: set[tuple[str, str]] = set()
-        self._to_repeat = deque(self._steps)
+        """The (kind, name) of each party, account or asset that the user's check has looked up."""
+        self._to_replay = deque(self._steps)
 
     def restarted(self) -> UsersCheck:
-        """Start over on another branch of a fork, with a new instance of the user's class. It is
-        shown the earlier votes again, in order of time among that branch's blocks."""
+        """Start over for another branch of a fork. The recorded votes and view changes are shown
+        again, interleaved by time with that branch's blocks."""
         if "on_block" in self._hooks:
             self.findings, self._breaches = [], 0
             self._begin()
         return self
 
     def catch_up(self) -> None:
-        while self._to_repeat:
-            self._show_step(self._to_repeat.popleft())
+        """Show the recorded votes and view changes that are still to be shown again."""
+        while self._to_replay:
+            self._show_step(self._to_replay.popleft())
 
     def listen(self, recorder: Recorder) -> None:
         if "on_vote" in self._hooks:
@@ -89,12 +97,12 @@ class UsersCheck(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         if "on_block" not in self._hooks:
             return
-        while self._to_repeat and self._to_repeat[0].at_us <= record.at_us:
-            self._show_step(self._to_repeat.popleft())
-        self._early[record.sequence] = record, block
-        while self._height + 1 in self._early:
+        while self._to_replay and self._to_replay[0].at_us <= record.at_us:
+            self._show_step(self._to_replay.popleft())
+        self._early_blocks[record.sequence] = record, block
+        while self._height + 1 in self._early_blocks:
             self._height += 1
-            self._show_block(*self._early.pop(self._height))
+            self._show_block(*self._early_blocks.pop(self._height))
 
     def _show_block(self, record: Executed, block: Block) -> None:
         self._audit.on_block(record, block)
@@ -141,7 +149,8 @@ class UsersCheck(ChainProperty):
         self._call("on_view_change", change, record)
 
     def _call(self, hook: str, event: object, record: AtHeight) -> None:
-        # After an exception the suite still catches up, to report what other checks have found.
+        # After an exception, the suite still feeds in its remaining records, so that the other
+        # checks can report. The broken check must not be called again.
         if self._has_raised or record.node not in self.context.honest:
             return
         self._calls[hook] += 1
@@ -157,12 +166,14 @@ class UsersCheck(ChainProperty):
     def _fail(self, record: AtHeight, message: object) -> None:
         if unknown := self._unknown_name():  # a misspelt name reads as zero, and may be the cause
             message = f"{message} (the check asked about {unknown}, which does not exist)"
-        self.fail_at(record, Text("{}", str(message)))  # as an argument, it is never translated
+        # The user's message is passed as an argument, so that its words are never rewritten.
+        self.fail_at(record, Text("{}", str(message)))
 
     def empty(self) -> str:
+        """Return the reason why the check can give no verdict, or "" if it can."""
         if not self._calls:
             return f"the run had no {' or '.join(NOUNS[hook] for hook in self._hooks)}"
-        if self._early:
+        if self._early_blocks:
             return f"no honest validator has reported block {self._height + 1}"
         if unknown := self._unknown_name():
             return f"it asked about {unknown}, which the ledger never had"
@@ -179,6 +190,7 @@ class UsersCheck(ChainProperty):
         return ""
 
     def held(self) -> str:
+        """Describe what a passed check has examined, such as "12 blocks, 96 votes"."""
         return ", ".join(plural(self._calls[hook], NOUNS[hook]) for hook in self._hooks)
 
     def result(self) -> CheckResult:

@@ -64,9 +64,9 @@ class Identity:
     def __init__(self, id_: NodeId, signers: Sequence[Signer], scratch: Path | None = None) -> None:
         """``scratch`` is a folder for a temporary key file, because ``ssl`` loads only files."""
         key = Ed25519PrivateKey.generate()
-        payload = _claimed(id_, key.public_key())
+        payload = _to_sign(id_, key.public_key())
         claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MAX_KEYS:]])
-        certificate = _issued(
+        certificate = _issue(
             "node", key.public_key(), x509.UnrecognizedExtension(_CLAIM, encode(claim))
         )
         with tempfile.NamedTemporaryFile(prefix=".tls-", dir=scratch) as file:
@@ -90,7 +90,7 @@ def peer_of(der: bytes | None) -> Peer:
         data = shown.extensions.get_extension_for_oid(_CLAIM).value.public_bytes()
         claim = msgspec.msgpack.decode(data, type=_Claim)
         for key, signature in claim.signatures:
-            Ed25519PublicKey.from_public_bytes(key).verify(signature, _claimed(claim.id, tls_key))
+            Ed25519PublicKey.from_public_bytes(key).verify(signature, _to_sign(claim.id, tls_key))
     except InvalidSignature:
         raise PeerRejected("the peer's certificate isn't signed by the key that it names") from None
     except Exception:  # untrusted bytes, and the parser's errors have no common base
@@ -98,12 +98,12 @@ def peer_of(der: bytes | None) -> Peer:
     return Peer(claim.id, tuple(key for key, _ in claim.signatures))
 
 
-def _claimed(id_: NodeId, tls_key: Ed25519PublicKey) -> bytes:
+def _to_sign(id_: NodeId, tls_key: Ed25519PublicKey) -> bytes:
     """The digest that each node key signs to vouch for a TLS key."""
     return digest_of("tls-key", id_, tls_key.public_bytes_raw())
 
 
-def _issued(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) -> bytes:
+def _issue(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) -> bytes:
     """Builds and signs a certificate, in PEM."""
     return (
         x509.CertificateBuilder()
@@ -125,7 +125,7 @@ def _context(side: int, file: str) -> ssl.SSLContext:
     context.check_hostname = False  # the claim has the name
     context.verify_mode = ssl.CERT_REQUIRED
     context.load_cert_chain(file)
-    anchor = _issued("anybody", _ISSUER.public_key(), x509.BasicConstraints(True, 0))
+    anchor = _issue("anybody", _ISSUER.public_key(), x509.BasicConstraints(True, 0))
     context.load_verify_locations(cadata=anchor.decode())
     if side == ssl.PROTOCOL_TLS_SERVER:
         context.num_tickets = 0  # every connection proves the keys again

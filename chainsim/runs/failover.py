@@ -4,7 +4,8 @@ For each way in which leaders can fail, a small *probe* scenario sends steady re
 the leader. The longest gap between results is the failover time. The probe keeps the scenario's
 protocol, settings, network and hardware, and replaces its genesis, workload and faults.
 
-A *unit* is something that fails as a whole, and takes one or more validators with it.
+A *unit* is something that fails as a whole, such as a city, with all its validators. An *entry
+node* is a node through which some parties must send, so that they also depend on its uptime.
 """
 
 from __future__ import annotations
@@ -95,8 +96,9 @@ def yearly_downtime(
     quorum = no_quorum(ids, units, scenario.seed, bound, standbys)
     no_leader = leaderless_hours(ids, leaders, units, halt, standbys)
     rules = conduct(scenario)
-    # Without joining others' rounds early, validators must climb through the rounds by time-outs
-    # until they meet again. ``problem`` notes what the estimate leaves out.
+    # After an outage, validators are in different rounds. If they can't jump to the others' round,
+    # they must *climb* there, one time-out at a time. ``problem`` says what the estimate leaves
+    # out.
     climbs = not rules.joins_early
     if climbs and rules.max_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
@@ -132,7 +134,7 @@ def _entry_downtimes(
     for party, via in routes.own.items():
         if via:
             parties.setdefault(frozenset(via), []).append(party)
-    # Under "nearest", a client has a node for as long as there is a quorum.
+    # With via = "nearest", a client can use any node, so its entry nodes add no downtime.
     if routes.default and scenario.clients and scenario.clients.via != NEAREST:
         parties[frozenset(routes.default)] = []
     nodes = (*members, *followers(scenario))
@@ -146,7 +148,7 @@ def _entry_downtimes(
 
 
 def _is_elected(scenario: Scenario) -> bool:
-    """Whether the protocol elects any validator, as Raft does, so the leader is unpredictable."""
+    """Whether leaders are elected, as in Raft, so that their order can't be predicted."""
     protocol = declaration_of(scenario.consensus.protocol)
     return protocol.elects and protocol.fault_model == "crash"
 
@@ -167,7 +169,7 @@ def _gaps(
             return [], f"this validator set can't be simulated: {where}{first.message}"
         gap = measure(probe, MAX_MESSAGES - sum(earlier.messages for earlier in gaps))
         if not gap.ended:
-            # More failed leaders in a row take at least as long as fewer.
+            # The remaining failures have more dead leaders in a row, so they take at least as long.
             least = gap._replace(us=max(known.us for known in (*gaps, gap)))
             rest = [least] * (len(failures) - len(gaps))
             return gaps + rest, "the simulation reached its limit before results resumed"
@@ -180,7 +182,7 @@ def probe_scenario(
 ) -> Scenario:
     """Builds a scenario of steady load in which ``failure`` occurs. Raises ``ScenarioErrors``."""
     settings = scenario.consensus
-    if settings.qbft is not None:  # empty blocks would shift the turns before the load begins
+    if settings.qbft is not None:  # Empty blocks would rotate the leader before the load begins.
         settings = replace(settings, qbft=replace(settings.qbft, empty_block_interval=None))
     interval_us = max(settings.block_interval, settings.request_timeout // REQUESTS_PER_TIMEOUT)
     rate = max(1, HOUR_US // interval_us)
@@ -190,8 +192,8 @@ def probe_scenario(
         timeout_us = max(settings.request_timeout, settings.view_change_timeout)
         start_us, victims = start_us + FIRST_ELECTION * timeout_us, ("primary",)
     stop_us = start_us + REQUESTS * interval_us
-    # The first request is decided before the crash. Rotate the leaders so that the failing one is
-    # responsible for the second request.
+    # The crash comes between the first two requests, so rotate the leaders until the failing one is
+    # in charge of the second. If each block has a new leader (``rounds``), it must be second.
     leaders = leaders_among(scenario, (member.id for member in members))
     first = leaders.index(failure.leader) - declaration_of(settings.protocol).rounds
     if settings.leaders:

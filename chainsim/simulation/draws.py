@@ -1,14 +1,15 @@
-"""Random numbers for messages, which depend on a message's identity and not on earlier events.
+"""The network's random numbers, such as for a message's latency or loss.
 
-The identity is: sender, receiver, type, peer (the author; for a reply the client), epoch, view,
-sequence or request number, and occurrence, which counts how often that link has carried such a
-message. One hash of any length (SHAKE-128) over the identity serves all receivers of a broadcast,
-each of which reads its own eight bytes, or *word*. So adding or removing one fault changes no other
-random number (*draw*).
+They don't come from one shared stream, in which an extra message would shift all later numbers.
+Each is a hash of the seed and the message's *identity*, so adding or removing a fault leaves all
+other messages' numbers (*draws*) unchanged. The identity is: sender, receiver, type, peer (the
+author, or for a reply the client), epoch, view, sequence or request number, and *occurrence*: how
+often that link has carried the same message before. One SHAKE-128 hash serves a whole broadcast;
+each receiver reads its own eight bytes (a *word*) of it.
 
-To bound memory, occurrences are forgotten at stable checkpoints. If a forgotten identity comes
-again, it counts from zero in a new *era* and gets new draws. Otherwise a message that was lost once
-would be lost each time.
+To bound memory, the counts of occurrences are dropped at stable checkpoints. A message that is sent
+again after that would repeat its old draws, and so be lost again if it was lost before. The
+identity therefore also has an *era*, which changes when the count is dropped.
 """
 
 from __future__ import annotations
@@ -30,15 +31,16 @@ Key = tuple[int, int, int, int, int]
 Identity = tuple[int, int, Key, int, int]
 """(sender, receiver, key, era, occurrence), from which a message's random numbers derive."""
 ATTEMPT_SHIFT: Final = 48
-"""The bit position of the retransmission count in the ``era`` of a message's random numbers."""
+"""A retransmission by the transport gets new draws by putting its number into the ``era``, shifted
+left by this many bits."""
 
 WORD_BITS: Final = 64
 EVERYBODY: Final = 0
 """The receiver index to use when all receivers share one random number."""
 FIRST: Final = 0
-"""Selects the random numbers for a message's latency, jitter, loss and duplication."""
+"""The ``purpose`` of the draws for a message's latency, jitter, loss and duplication."""
 AGAIN: Final = 1
-"""Selects the random numbers for reordering and for a copy's latency. Faults use higher values."""
+"""The ``purpose`` of the draws for reordering and a duplicate's latency. Faults use higher ones."""
 
 _NUMBERED: Final = frozenset(map(MESSAGE_TYPES.index, (Request, Reply)))
 """The message types whose key has a request number in place of a sequence."""
@@ -108,11 +110,11 @@ class Draws:
 class Occurrences:
     """Counts how often one sender sent each message identity to each receiver.
 
-    A broadcast that goes to the same receivers as the first one of its identity counts once for
-    all of them; anything else counts by receiver.
+    To save time and memory, repeated broadcasts to the same receivers share one counter. All other
+    messages are counted for each receiver.
     """
 
-    __slots__ = ("_broadcasts", "_marks", "_stable", "_unicasts", "_view")
+    __slots__ = ("_broadcasts", "_dropped", "_stable", "_unicasts", "_view")
 
     def __init__(self) -> None:
         self._broadcasts: dict[Key, list[Any]] = {}
@@ -121,7 +123,7 @@ class Occurrences:
         """Key -> receiver -> count in addition to the broadcast count."""
         self._stable: Sequence = 0
         self._view: View = 0
-        self._marks: dict[tuple[int, int], int] = {}
+        self._dropped: dict[tuple[int, int], int] = {}
         """(message type, peer) -> the highest request number whose send count was pruned."""
 
     def __len__(self) -> int:
@@ -157,11 +159,11 @@ class Occurrences:
         return count
 
     def era(self, key: Key) -> int:
-        """A value that gives a resent message new random numbers after its send count was pruned:
-        the stable checkpoint's sequence, or 0 if the count can't have been pruned."""
+        """Return the era of a message: 0 if its count can't have been dropped yet, and otherwise
+        the sequence number of the last stable checkpoint."""
         kind, peer, _, view, number = key
         if kind in _NUMBERED:
-            return self._stable if number <= self._marks.get((kind, peer), -1) else 0
+            return self._stable if number <= self._dropped.get((kind, peer), -1) else 0
         if number:
             return self._stable if number <= self._stable else 0
         return self._stable if view < self._view else 0
@@ -175,13 +177,15 @@ class Occurrences:
         self._unicasts = self._pruned(self._unicasts)
 
     def _pruned(self, counts: dict[Key, T]) -> dict[Key, T]:
-        kept, marks = {}, self._marks
+        """Return the counts that a stable checkpoint keeps, and note the dropped request
+        numbers."""
+        kept, dropped = {}, self._dropped
         for key, count in counts.items():
             kind, peer, _, view, number = key
             if kind in _NUMBERED:
                 mark = (kind, peer)
-                if number > marks.get(mark, -1):
-                    marks[mark] = number
+                if number > dropped.get(mark, -1):
+                    dropped[mark] = number
             elif number > self._stable or (number == 0 and view >= self._view):
                 kept[key] = count
         return kept

@@ -3,6 +3,10 @@
 The *durable mark* records how much of a file has been synced, so that a boot can tell lost data
 from an unfinished write. *Amnesia* is a validator's loss of its record of what it signed. Numbered
 rules are those of the project's description of PBFT.
+
+The class docstrings are also the user's manual. ``scenarios/faults/base.py`` explains the
+upper-case traits, such as ``STEADY``. ``primitives`` returns the simulator's actions for a fault,
+and ``makes_hostile`` says whether its targets count as Byzantine.
 """
 
 from __future__ import annotations

@@ -1,8 +1,10 @@
-"""The record of what was read from a data file, which ``validate`` and ``show`` print.
+"""The summary of what was read from a data file, such as a spreadsheet of payments.
 
-Besides rows and totals, it collects remarks of three weights. A *note* appears only in the summary.
-A *caution* is also printed before a run whose dates it concerns. A *warning* says that the result
-may be wrong, and the closing line of a run repeats it.
+The commands ``validate`` and ``show`` print it. Besides rows and totals, it collects remarks of
+three weights. A *note* appears only in the summary. A *caution* is also printed before a run, if it
+concerns the run's dates. A *warning* says that the result may be wrong, and is repeated in the
+run's closing line. A *setting* is a set of options for reading the file, which a remark may
+suggest.
 """
 
 from __future__ import annotations
@@ -21,29 +23,33 @@ from scenarios.support.short_lists import listed
 
 
 class Proposal(msgspec.Struct, frozen=True):
-    """A warning or hint that suggests an option, its ``setting``. The suggestion is shown only if
-    the file can be read with that setting."""
+    """A warning that suggests reading the file with another ``setting``. The loader first tries
+    that setting, and shows the suggestion only if the file can be read with it."""
 
     cause: str
+    """The first part of the message, which says what looks wrong."""
     condition: str
     """The words that lead up to the setting: "if the column means something else"."""
     setting: dict[str, Any]
     is_hint: bool = False
-    """If true, the proposal becomes a note instead of a warning, or nothing if its setting
-    fails."""
+    """If true, it is shown as a mere note, and not at all if the file can't be read that way."""
     alternative: tuple[str, dict[str, Any]] | None = None
-    """The condition and setting that confirm how the file was read; they are shown untested."""
+    """A second (condition, setting), with which the user can confirm the present reading. It is
+    shown without being tried."""
 
 
 class Shift(msgspec.Struct, frozen=True):
-    """A doubtful conversion of a log's times: their stated zone is the market's own in another
-    season, such as winter time in July, so they may have been meant as local times."""
+    """A suspicion that a log's times were wrongly converted between time zones.
+
+    The log states the market's own zone, but that of the wrong season, such as winter time in July.
+    Its author may have simply meant local time.
+    """
 
     lines: set[int]
     text: str
-    """The cause, and the words that lead up to the setting."""
+    """The message, up to the point where it quotes ``setting``."""
     setting: dict[str, Any]
-    """The options that read the times as written; empty if ``text`` has another remedy."""
+    """The options that leave the times unconverted; empty if ``text`` suggests something else."""
 
 
 class FileSummary(msgspec.Struct, kw_only=True):
@@ -68,16 +74,16 @@ class FileSummary(msgspec.Struct, kw_only=True):
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     recommendations: list[str] = []
-    """Advice that the loader reports apart from this summary, each as an ``AdviceText``."""
+    """Advice on the file, which the loader reports separately from this summary."""
     cautions: dict[str, tuple[date, ...]] = {}
-    """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
+    """Each caution -> the dates that it concerns; none if it concerns every run."""
     run_warnings: list[str] = []
-    """The ``warnings_between`` the first and last date of the run, once the scenario has loaded."""
+    """The result of ``warnings_between`` for the run's dates; set once the scenario has loaded."""
     amount_doubt: str = ""
-    """Describes the first cell that would mean another amount in a scenario; the loader reports
-    it."""
+    """A message about the first cell whose text would be read as a different amount if it stood in
+    a scenario file. The loader reports it."""
     date_doubt: str = ""
-    """The warning that the dates may be wrong, which errors about the rows repeat."""
+    """The warning, if any, that the dates may have been misread. Errors about rows quote it."""
     encoding_doubt: str = ""
     """The entry of ``warnings`` that says that the encoding is a guess, if there is one."""
     sheet: str = ""
@@ -91,6 +97,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
     shifts: list[Shift] = []
     """The doubtful conversions of a log's times, which may explain later errors in its rows."""
     advice: Advice = msgspec.field(default_factory=Advice)
+    """Words the settings that messages suggest."""
 
     def advise(self, text: str, setting: dict[str, Any]) -> None:
         """Add a warning whose ``text`` leads up to a ``setting`` of the file's options."""
@@ -99,8 +106,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already.
 
-        Programs rely on ``Run.warnings``, which includes it. A new kind of remark about files that
-        an earlier release accepted therefore belongs in ``recommend``.
+        Users' programs test ``Run.warnings``, which includes these. To avoid breaking them, use
+        ``recommend`` for any new remark about files that an earlier release accepted.
         """
         if text not in self.warnings:
             self.warnings.append(text)

@@ -1,8 +1,9 @@
-"""Derives scenario tables from the settings structs of ``consensus``, and converts them back.
+"""Generates the TOML tables of a scenario file from the protocols' settings, and converts back.
 
-A setting is thus declared only once. The field ``timeout_us: int`` of a struct becomes ``timeout =
-"2s"`` in a file. A field that is annotated with ``FIXED`` can't be set there, and one with
-``OPTIONAL`` defaults to None.
+The settings are structs in the package ``consensus``, and a ``Table`` is the struct for one table
+of a scenario file. Deriving one from the other means that a setting is declared only once. For
+example, the field ``timeout_us: int`` becomes ``timeout = "2s"`` in a file. A field that is
+annotated with ``FIXED`` can't be set in a file, and one with ``OPTIONAL`` defaults to None there.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ T = TypeVar("T")
 
 
 def written(name: str, type_: Any) -> tuple[str, Any]:
-    """The name and type of a settings field in a scenario file."""
+    """Return the name and type that a settings field has in a scenario file: ``timeout_us: int``
+    gives ("timeout", ``Duration``)."""
     suffix = name[name.rfind("_") :]
     return (name.removesuffix(suffix), SUFFIXES[suffix]) if suffix in SUFFIXES else (name, type_)
 

@@ -1,7 +1,8 @@
 """Lays out a list of blocks as a table, with a row for each change of leader or of validators.
 
 This is the first screen of ``chainsim show``. If the list covers the whole chain, the screen also
-suggests what to open next. A ``link`` is a cell that names another screen.
+suggests what to open next. A ``link`` is a cell that names another screen. ``Entries`` holds the
+run's transactions with their outcomes, and its ``source`` is the stored chain.
 """
 
 from __future__ import annotations
@@ -20,15 +21,15 @@ from chainsim.support.text.quantities import plural, seconds
 from scenarios.plan.probe import PROBE_EXPIRY
 
 
-def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | None) -> Screen:
-    """The screen of a list of blocks, cut to about ``limit`` rows."""
+def overview(blocks: Blocks, entries: Entries, reader: BlockReader, limit: int | None) -> Screen:
+    """Return the screen that lists ``blocks``, cut to about ``limit`` rows."""
     source = entries.source
-    changes = _changes(value, entries, reader)
-    groups = _folded(value, changes)
+    changes = _changes(blocks, entries, reader)
+    groups = _group_empty_blocks(blocks, changes)
     shown_indexes = _selection(groups, changes, limit)
     rows: list[TableRow] = []
     dates = Dates(source, rows)
-    omitted, next_index = len(value), 0
+    omitted, next_index = len(blocks), 0
     for index in shown_indexes:
         group = groups[index]
         first, last = group[0], group[-1]
@@ -51,15 +52,15 @@ def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | 
     sections = [
         Section("", rows, (">block", ">time", "hash", ">txs", "first transaction"), omitted)
     ]
-    total = sum(block.transaction_count for block in value)
-    # The list is of the whole chain, and there are transactions.
-    if len(value) == len(source.headers) and entries.all:
+    total = sum(block.transaction_count for block in blocks)
+    # Add notes and suggestions only if the whole chain is listed, and it has transactions.
+    if len(blocks) == len(source.headers) and entries.all:
         if source.summary and (final := source.summary.transactions.final) != total:
             sections.append(Section("", [(_count_note(final, entries),)]))
-        sections.append(Section("Open next", list(_suggestions(value, entries))))
-    title = f"{source.name}: {plural(len(value), 'block')}, {plural(total, 'transaction')}"
-    if value.leader_changes:
-        title += f", {plural(len(value.leader_changes), 'leader change')}"
+        sections.append(Section("Open next", list(_suggestions(blocks, entries))))
+    title = f"{source.name}: {plural(len(blocks), 'block')}, {plural(total, 'transaction')}"
+    if blocks.leader_changes:
+        title += f", {plural(len(blocks.leader_changes), 'leader change')}"
     return Screen(title, sections)
 
 
@@ -77,15 +78,15 @@ def _count_note(final: int, entries: Entries) -> str:
     return f"{text}."
 
 
-def _changes(value: Blocks, entries: Entries, reader: BlockReader) -> dict[int, list[str]]:
+def _changes(blocks: Blocks, entries: Entries, reader: BlockReader) -> dict[int, list[str]]:
     """The changes of leader and of validators, by the height of the first block after them."""
     changes: dict[int, list[str]] = {}
-    for block in value:
+    for block in blocks:
         parent = entries.source.headers.get(block.height - 1)
         if parent and parent.epoch != block.epoch:
             members = names(reader.validators.get(block.epoch, ["unknown"]))
             changes[block.height] = [f"epoch {block.epoch} begins, with the validators {members}"]
-    for change in value.leader_changes:
+    for change in blocks.leader_changes:
         text = f"the leader changes to {change.leader}" if change.leader else "the leader changes"
         text += f" in {entries.source.view_word} {change.view}"
         if change.cause:
@@ -94,10 +95,10 @@ def _changes(value: Blocks, entries: Entries, reader: BlockReader) -> dict[int, 
     return changes
 
 
-def _folded(value: Blocks, changes: dict[int, list[str]]) -> list[list[BlockLine]]:
+def _group_empty_blocks(blocks: Blocks, changes: dict[int, list[str]]) -> list[list[BlockLine]]:
     """Groups consecutive empty blocks; every other block is a group of its own."""
     groups: list[list[BlockLine]] = []
-    for block in value:
+    for block in blocks:
         follows_empty = groups and not groups[-1][-1].transaction_count
         if follows_empty and not block.transaction_count and block.height not in changes:
             groups[-1].append(block)
@@ -109,7 +110,8 @@ def _folded(value: Blocks, changes: dict[int, list[str]]) -> list[list[BlockLine
 def _selection(
     groups: list[list[BlockLine]], changes: dict[int, list[str]], limit: int | None
 ) -> list[int]:
-    """The indexes of the groups to show: both ends, and both sides of the first changes."""
+    """Return the indexes of the groups to show. If they exceed ``limit``, keep those at the start
+    and the end of the list, and those just before and after the first few ``changes``."""
     if limit is None or len(groups) <= limit:
         return list(range(len(groups)))
     quarter = max(1, limit // 4)
@@ -117,19 +119,19 @@ def _selection(
     changed = [index for index, group in enumerate(groups) if index and group[0].height in changes]
     for index in changed[:quarter]:
         shown |= {index - 1, index}
-    # A single block takes no more room than the row that would say that it is left out.
+    # Fill each gap of one group, which takes no more room than the "..." row that would replace it.
     return sorted(shown | {index + 1 for index in shown if index + 2 in shown})
 
 
-def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
+def _suggestions(blocks: Blocks, entries: Entries) -> Iterator[TableRow]:
     """Yields the rows of "Open next": a link, and what it leads to."""
     source = entries.source
-    if value.blocks:
-        fullest = max(value, key=lambda block: block.transaction_count)
+    if blocks.blocks:
+        fullest = max(blocks, key=lambda block: block.transaction_count)
         yield link(f"block {fullest.height}"), "a block, its signers and its transactions"
     if slowest := entries.slowest():
         wait = seconds(total_wait_us(slowest[0]))
-        # The summary's "slowest" is the longest time to finality, and can be less.
+        # Explain the figure: the run's summary also has a "slowest", which counts less of the wait.
         scope = "including waits that finality omits, such as in the queue"
         yield entry_link(slowest[0]), f"the slowest transaction: {wait}, {scope}"
         yield link("slowest", "list"), "the transactions that waited longest"

@@ -65,8 +65,8 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
         state = _state(proof, header)
     except (OverflowError, ValueError):  # JSON has numbers that can't be encoded for a hash
         raise Unproven("it has a value that no chain of this release can have") from None
-    # Every entry of the state must be needed for the claim. The exception is the accounts in a
-    # transaction's proof, since proofs of release 0.12.0 have fewer of those than later ones.
+    # Reject a proof with state entries that its claim doesn't use. Accounts in a proof of a
+    # transaction are exempt, because releases differ in how many of them they include.
     unread = {key for key in state if not (receipts and key[:-1] == (ACCOUNT,))}
 
     def lookup(key: Key) -> object:

@@ -1,11 +1,13 @@
-"""Checks that one honest source is enough for a lagging node to catch up (PBFT rules 17 and 22).
+"""Checks that a lagging node catches up as long as it can reach one honest, up-to-date validator.
 
-Blocks and states come with certificates, so a lagging node (a *laggard*) needs neither a quorum nor
-any vote. It has a *way back* if a validator at the tip of the chain, the *source*, has the blocks
-or the state that it needs next, and their link carries the messages that fetch them. One link may
-be too slow to keep up with a growing chain, so the deadline counts from the source's last block.
+Blocks and states come with certificates, so a lagging node (a *laggard*) needs no quorum to fetch
+them. It has a *way back* if some validator at the tip of the chain, the *source*, has the blocks
+or the state that it needs next, and their link carries the messages that fetch them. The laggard
+must then make progress by a deadline. One link may be too slow to keep up with a growing chain, so
+the time is counted from the source's last block.
 
-This is a part of the liveness check. ``progress.py`` judges the laggards that can reach a quorum.
+This part of the liveness check tests rules 17 and 22 of the project's PBFT specification.
+``progress.py`` judges the laggards that can reach a quorum.
 """
 
 from __future__ import annotations
@@ -37,25 +39,30 @@ _HALTED: Final = "halted"
 def intervals_per_step(members: int) -> int:
     """The number of status intervals (heartbeats) within which a laggard must make some progress.
 
-    Each of the ``members`` adds three: one for its turn to answer first, and two for which it may
-    then leave a request open.
+    Each of the ``members`` validators adds three intervals: one in which it is the peer that should
+    answer first, and two for which it may then leave the laggard's request unanswered.
     """
     return REJOIN_INTERVALS + 3 * members
 
 
 class WayBack(Rules):
-    """Finds laggards that reach no live quorum, and don't use the way back that they have."""
+    """Reports laggards that are cut off from every working quorum, have a source, and still make no
+    progress in time."""
 
     def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
         super().__init__(cluster, bound)
         self._stable: Final[dict[NodeId, Sequence]] = {}
         """The last stable checkpoint of each node."""
         self._installed: Final[dict[NodeId, Sequence]] = {}
-        """The last state that each node has installed; it may lack the blocks up to that one."""
-        self._step_us: Final[dict[NodeId, int]] = {}
-        """When each node last fetched pieces of a state, or made a checkpoint stable."""
+        """The height of the last snapshot that each node has installed. The node may lack the
+        blocks up to that height, and so can't serve them."""
+        self._progress_us: Final[dict[NodeId, int]] = {}
+        """When each node last made progress other than a block: it fetched pieces of a snapshot, or
+        a checkpoint became stable."""
         self._halted: Final[set[NodeId]] = set()
         self._shortest_us: Final = REJOIN_INTERVALS * self._context.parameters.status_interval_us
+        """No deadline is shorter than this, so nothing can be overdue sooner after a block."""
+        # Deadlines are fair only if the trace records every loss and delay (``lossless``).
         if self._context.lossless:
             cluster.before_change.append(self._check_deadlines)
 
@@ -64,7 +71,7 @@ class WayBack(Rules):
         recorder.subscribe(Installed, self._on_installed)
 
     def _on_milestone(self, record: Reached) -> None:
-        self._step_us[record.node] = record.at_us
+        self._progress_us[record.node] = record.at_us
         if record.event == _STABLE:
             self._stable[record.node] = record.sequence
         elif record.event == _HALTED:
@@ -79,12 +86,14 @@ class WayBack(Rules):
         return super().at_end(end)
 
     def pending(self, end: RunEnd) -> Iterator[Pending]:
+        """Yield the laggards that have a source, and are still behind when the run ends."""
         members = self._cluster.connectivity.committee.ids
         for node, height in self._cluster.behind(end):
-            if self._works(node) and any(self._is_source(peer, node, height) for peer in members):
+            if self._is_fit(node) and any(self._is_source(peer, node, height) for peer in members):
                 yield Pending(Awaited.BLOCK, node)
 
     def _check_deadlines(self, now_us: int) -> None:
+        """Check the deadline of each laggard that is connected to no quorum, for each source."""
         cluster, connectivity = self._cluster, self._cluster.connectivity
         if now_us - cluster.block_us[cluster.top] < self._shortest_us:
             return
@@ -92,12 +101,13 @@ class WayBack(Rules):
             connected_us = (
                 connectivity.connected_since(node, quorum) for quorum in connectivity.quorums()
             )
-            if self._works(node) and all(since_us is None for since_us in connected_us):
+            if self._is_fit(node) and all(since_us is None for since_us in connected_us):
                 for source in connectivity.committee.ids:
                     if self._is_source(source, node, height):
                         self._check_deadline(node, source, now_us)
 
-    def _works(self, node: NodeId) -> bool:
+    def _is_fit(self, node: NodeId) -> bool:
+        """Whether the node can be held to a deadline: it is not impaired, and has not halted."""
         return self._cluster.has_reliable_timers(node) and node not in self._halted
 
     def _is_source(self, source: NodeId, node: NodeId, height: Sequence) -> bool:
@@ -106,7 +116,7 @@ class WayBack(Rules):
         needs_state = self._stable.get(source, 0) - height > self._context.parameters.window
         return (
             source in self._context.honest
-            and self._works(source)
+            and self._is_fit(source)
             and cluster.validators[source].height == cluster.top
             and all(source in committee for committee in cluster.epochs.all())
             and (needs_state or self._installed.get(source, 0) <= height)
@@ -114,14 +124,16 @@ class WayBack(Rules):
         )
 
     def _check_deadline(self, node: NodeId, source: NodeId, now_us: int) -> None:
-        cluster, both = self._cluster, (node, source)
+        """Record a violation if ``node`` has made no progress for too long despite ``source``."""
+        cluster, pair = self._cluster, (node, source)
+        # The wait restarts with each change of the network, and with any progress of either node.
         since_us = max(
             cluster.connectivity.changed_us,
             cluster.connectivity.impaired_us,
-            *(cluster.validators[id_].height_us for id_ in both),
-            *(self._step_us.get(id_, 0) for id_ in both),
+            *(cluster.validators[id_].height_us for id_ in pair),
+            *(self._progress_us.get(id_, 0) for id_ in pair),
         )
-        conditions = cluster.bounds.conditions(both, since_us)
+        conditions = cluster.bounds.conditions(pair, since_us)
         interval_us = self._context.parameters.status_interval_us + conditions.step_us
         bound_us = intervals_per_step(cluster.connectivity.committee.n) * interval_us
         bound_us = max(bound_us + self._context.link_recovery_us, self._context.within_us or 0)

@@ -8,7 +8,8 @@ clocks for opaque or crash-tolerant ones.
 """
 
 # An *opaque* protocol is one whose messages the checks can't read, such as Raft. An *epoch* is a
-# period with one validator set. Each ``_…_problem`` method describes a violation, or returns "".
+# period with one validator set. "Rule N" refers to the project's PBFT specification. Each
+# ``_…_problem`` method returns the description of a violation, or "".
 
 from __future__ import annotations
 
@@ -37,8 +38,10 @@ class ChainIntegrity(Check):
         super().__init__(context)
         self._epochs = Epochs(context.committee)
         self._tips: dict[NodeId, Header] = {}
+        """The header of each validator's latest block."""
         self._wrong_tips: dict[NodeId, Sequence] = {}
-        """The last wrong height of each diverged validator, which may go back (rule 11)."""
+        """The height of the last block that each validator has miscalculated. To repair its ledger,
+        it may install a state at or below that height (rule 11)."""
         self._verified: dict[Digest, Sequence] = {}
         """Header hash -> height of the blocks whose contents are already verified."""
         self._valid_votes: dict[tuple[Sequence, int, int, Digest], dict[NodeId, Vote]] = {}
@@ -130,8 +133,8 @@ class ChainIntegrity(Check):
         if block.batch.digest != header.batch_digest:
             digests = short(block.batch.digest), short(header.batch_digest)
             return Text("batch {} under digest {}", *digests)
-        asked = [(r.sender, r.number, header.height, i) for i, r in enumerate(requests)]
-        if asked != [(r.client, r.number, r.height, r.index) for r in receipts]:
+        expected = [(r.sender, r.number, header.height, i) for i, r in enumerate(requests)]
+        if expected != [(r.client, r.number, r.height, r.index) for r in receipts]:
             counts = len(receipts), len(requests)
             return Text("{} receipts don't answer its {} requests in order", *counts)
         if merkle_root([request.digest for request in requests]) != header.transactions_root:
@@ -144,6 +147,7 @@ class ChainIntegrity(Check):
 
     def _certificate_problem(self, header: Header, certificate: Certificate) -> Words:
         committee = self._epochs.at(header.height)
+        # An opaque protocol may ignore changes of the validator set. That earns only a note.
         if committee.epoch and not header.epoch and self.context.protocol.opaque:
             self._ignored_change = self._ignored_change or (
                 f"the ledger changed the validator set at height {header.height}, but this "
@@ -160,8 +164,8 @@ class ChainIntegrity(Check):
         wanted = (self.context.chain, certificate.epoch, certificate.view, header.height)
         signers = set()
         wrong = []
-        place = (header.height, certificate.epoch, certificate.view, header.batch_digest)
-        valid = self._valid_votes.setdefault(place, {})
+        key = (header.height, certificate.epoch, certificate.view, header.batch_digest)
+        valid = self._valid_votes.setdefault(key, {})
         for vote in certificate.votes:
             # Validators share vote objects, so one that has been verified before needs no second
             # look.
@@ -197,6 +201,7 @@ class ChainIntegrity(Check):
         return ""
 
     def forget(self, last: Sequence) -> None:
+        """Free the memory of the verified blocks and votes up to the height ``last``."""
         self._verified = {digest: n for digest, n in self._verified.items() if n > last}
         self._valid_votes = {at: votes for at, votes in self._valid_votes.items() if at[0] > last}
 
@@ -205,9 +210,11 @@ class ChainIntegrity(Check):
         return replace(super().result(), notes=notes)
 
     def empty(self) -> str:
+        """Return the reason why there was nothing to check, or ""."""
         return "" if self._height else "no block was executed"
 
     def held(self) -> str:
+        """Describe what was examined, for the report of a check that passed."""
         if self.context.protocol.opaque:
             return f"{self._height:,} blocks link up; the protocol shows no certificates"
         return f"{self._height:,} blocks link up; {self._certificates:,} certificates verify"

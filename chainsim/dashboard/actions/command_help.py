@@ -28,7 +28,8 @@ from scenarios.verbs.table import VERBS
 
 
 def _placeholder(verb: VerbKind, key: str) -> str:
-    """The placeholder that follows ``key`` in a verb's form. The verb's name is the first key."""
+    """Return the placeholder after ``key`` in a verb's form: in ``pay AMOUNT … to PARTY``, "AMOUNT"
+    for the key "pay", and "PARTY" for the key "to"."""
     if key == verb.name:
         return verb.subject
     if key == "as":
@@ -62,18 +63,19 @@ def _values(run: LiveRun) -> dict[str, list[str]]:
 
 
 def _last_command(text: str) -> list[str]:
-    """The words of the command that is being typed, beginning with its usual name."""
-    # The space stands for a command that has not begun.
+    """Return the words of the last command in ``text``; an alias becomes the command's name."""
+    # With the added space, a text that ends after a separator has an empty last command.
     typed = split_line(split_commands(f"{text} ")[-1], " =", is_complete=False)
     if not typed:
         return []
     kind = command_named(typed[0])
-    # `VERB_OF` maps the kinds of fault that are carried out as verbs to those verbs.
+    # A few faults, such as adding a validator, are carried out by a verb, whose help then applies.
     return [VERB_OF.get(kind, kind), *typed[1:]]
 
 
 def words_after(run: LiveRun, text: str) -> list[str]:
-    """The words that may follow ``text``, each with the separator that must follow it."""
+    """Return the completions for the next word after ``text``. Those that need more input end in
+    their separator, a space or "="."""
     typed = _last_command(text)
     if not typed:
         return [f"{command} " for command in COMMANDS]
@@ -106,8 +108,9 @@ def words_after(run: LiveRun, text: str) -> list[str]:
 
 
 def examples(run: LiveRun, text: str) -> list[str]:
-    """The lines of help for the command that is being typed at the end of ``text``: its form, an
-    example and the possible values. Without a known command, examples of the most useful ones."""
+    """Return the lines of help for the last command in ``text``: its form, an example, and the
+    values that its placeholders can take. If the command is unknown, return some general
+    examples."""
     ids = run.model.committee.ids
     example_arguments = {} if run.REAL else _verb_examples(run.simulation)
     half = max(1, len(ids) // 2)
@@ -123,7 +126,8 @@ def examples(run: LiveRun, text: str) -> list[str]:
         for name, known in _values(run).items()
         if name in form
     }
-    if "BEHAVIOUR" in values:  # unlike parties, they are on no panel, so list them all
+    # Long lists are cut, but no panel shows the Byzantine behaviours, so all are listed here.
+    if "BEHAVIOUR" in values:
         values["BEHAVIOUR"] = list(BEHAVIOURS)
     if kind == "admit":
         values["CANDIDATE"].insert(0, "a new name")
@@ -162,7 +166,8 @@ def _form(kind: str) -> str:
 
 
 def _verb_examples(run: Setup) -> dict[str, str]:
-    """Example arguments for the verbs that have any; empty unless a party can pay another."""
+    """Return example arguments for each verb, using the names of this run's parties and assets. The
+    result is empty if no party can pay another."""
     genesis = run.genesis
     owners = {account.id: account.owner for account in genesis.accounts}
     banks = {party.id for party in genesis.parties if party.role == "dealer"}
@@ -182,6 +187,6 @@ def _verb_examples(run: Setup) -> dict[str, str]:
     examples = {}
     for name, verb in VERBS.items():
         if verb.example:
-            with suppress(KeyError):  # The market has nothing for one of its words.
+            with suppress(KeyError):  # The example needs a commodity, and the market has none.
                 examples[name] = verb.example.format_map(words)
     return examples

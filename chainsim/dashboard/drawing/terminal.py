@@ -114,7 +114,7 @@ class KeyReader:
     """
 
     def __init__(self) -> None:
-        self._found: list[str] = []
+        self._keys: list[str] = []
         self._follows_escape = False
         self._is_in_sequence = False
         """Whether the parser is passing on an unknown control sequence, letter by letter."""
@@ -127,7 +127,7 @@ class KeyReader:
         if isinstance(key, Keys):
             self._is_in_sequence = False
             if key is Keys.BracketedPaste:
-                self._found.append(PASTE + press.data)
+                self._keys.append(PASTE + press.data)
             elif key.value in KEY_NAMES:
                 # Ctrl-C must quit, whatever came before it.
                 self._report(KEY_NAMES[key.value], has_alt=has_alt and key is not Keys.ControlC)
@@ -140,7 +140,7 @@ class KeyReader:
             self._report(KEY_NAMES.get(key, key), has_alt=has_alt)
 
     def _report(self, name: str, *, has_alt: bool) -> None:
-        self._found.append(f"alt-{name}" if has_alt else name)
+        self._keys.append(f"alt-{name}" if has_alt else name)
 
     def feed(self, data: bytes) -> list[str]:
         """Parses input bytes and returns the keys that they complete."""
@@ -151,10 +151,10 @@ class KeyReader:
         """Treats the buffered input as complete and returns its keys."""
         self._parser.flush()
         if self._follows_escape:
-            self._found.append("escape")
+            self._keys.append("escape")
         self._follows_escape = self._is_in_sequence = False
         return self._drain()
 
     def _drain(self) -> list[str]:
-        keys, self._found = self._found, []
+        keys, self._keys = self._keys, []
         return keys

@@ -22,11 +22,11 @@ from chainsim.support import wall_clock
 from scenarios.tables.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
-"""Limits the cost of measuring: tables with n times this many rows are read every n frames."""
+"""Limits the cost of measuring: a run with n times this many rows is measured every n frames."""
 LARGE: Final = 2_000
 """The number of requests above which a run with assets is measured over several frames."""
 STAGE_NS: Final = 5_000_000
-"""The time after which a frame begins no further stage of such a measurement."""
+"""The time that one frame may spend on such a measurement before it stops starting new stages."""
 SERVICE: Final = "service"
 """The dashboard row whose figures are cheap enough to be measured in every frame."""
 
@@ -35,8 +35,8 @@ class Reading:
     """A measurement of the run at one moment: its tables, and the figures for the dashboard."""
 
     def __init__(self, run: LiveRun, tables: Tables | None = None) -> None:
-        """Measures the run at once. If ``tables`` are given, calls of ``proceed`` measure them in
-        stages instead."""
+        """Measure the run at once. If ``tables`` are given, measure nothing yet: each call of
+        ``proceed`` then does a few stages of the work."""
         result, is_gradual = run.result, tables is not None
         if tables is None:
             measurement = run.simulation.measurement
@@ -45,9 +45,11 @@ class Reading:
         self.changes: Final = result.changes if result else None
         self._figures: Final[dict[str, Measured | None]] = {}
         self._place: Final = run.place
+        """The run's position at the time of this measurement; see ``for_frame``."""
         self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
         self._is_large: Final = self._size > LARGE and run.model.info.has_market and not result
         self._successor: Reading | None = None
+        """The next measurement, while it is being computed in stages."""
         self._stages: Final = self._measure(run, tables)
         if not is_gradual:
             list(self._stages)
@@ -62,9 +64,14 @@ class Reading:
             self._figures[name] = measure(name, tables)
 
     def for_frame(self, run: LiveRun, tables: Callable[[], Tables], *, is_idle: bool) -> Reading:
-        """Returns the measurement for the next frame: this one if recent enough, else a new one.
-        A large run is measured from ``tables`` over several frames, so that keys don't wait."""
-        # `place` changes whenever the run moves. Its first item changes when the run is rewound.
+        """Return the measurement to show in the next frame: this one, or a newer one if it is due.
+
+        A large run is measured from ``tables`` over several frames, so that the dashboard still
+        responds to the keyboard. If ``is_idle``, a new measurement is due as soon as the run has
+        moved.
+        """
+        # `place` changes whenever the run advances. Its first item counts the run's *executions*: a
+        # rewind starts a new one, which makes this measurement useless.
         place = run.place
         is_same_execution = place[0] == self._place[0]
         self._frames_left -= 1
@@ -84,9 +91,10 @@ class Reading:
         return all(wall_clock.now_ns() <= deadline_ns for _ in self._stages)
 
     def rows(self, service: Service) -> dict[str, list[Measured]]:
-        """Groups the figures by display row; availability is recomputed from ``service``."""
+        """Group the figures by the dashboard row that shows them. Those of the row ``SERVICE``,
+        such as uptime, are computed afresh from ``service``."""
         present = Tables(requests=replace(self.requests, service=service))
-        # A row whose metric is shown even at zero exists from the start, in the metrics' order.
+        # Start with the rows that are shown even when their value is zero, to fix their order.
         rows: dict[str, list[Measured]] = {
             metric.row: []
             for metric in METRICS.values()

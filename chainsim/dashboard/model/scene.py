@@ -4,8 +4,10 @@ Its fields are collected for each frame, and its ``lazy`` properties are compute
 panel asks for them. Some terms:
 
 - A *member* is a validator of the current committee (validator set).
-- A *lane* is a validator's timeline, and a *stretch* a time in which it has one state.
-- A *ballot* is the voting on one block in one view. The *waterfall* shows it as bars.
+- A *lane* is the row that shows one validator's timeline. It consists of *stretches*: periods in
+  which the validator has one state, such as down. A *trouble* is a stretch in a bad state.
+- A *ballot* is the voting on one block in one view. The *waterfall* is the panel that shows, as
+  bars, how long each validator waited in each phase of a ballot.
 - A *check* tests one property of the run, such as agreement.
 """
 
@@ -56,7 +58,8 @@ from scenarios.schema import Scenario
 MIN_AXIS_US: Final = 30_000_000
 """The shortest span of the time axis."""
 WINDOWS_US: Final = (5_000_000, 10_000_000, 20_000_000)
-"""The times that the lanes cover in turn while a run is young. The last one then stays."""
+"""The widths of the lanes' time window. The smallest that holds the whole run so far is used, and
+after that the largest."""
 
 
 class Property(msgspec.Struct, frozen=True):
@@ -77,7 +80,7 @@ class Property(msgspec.Struct, frozen=True):
 
     @property
     def is_unsafe(self) -> bool:
-        """Whether a rule of safety or money was violated, which no later event makes good."""
+        """Whether a check of safety or money has failed. Unlike a stall, that is permanent."""
         return bool(self.breaches) and self.kind in ("money", "safety")
 
 
@@ -88,7 +91,8 @@ class Statement(NamedTuple):
     tone: Tone
     text: str
     briefs: tuple[str, ...] = ()
-    """Ever shorter wordings for the row of keys, if the text is too long for it."""
+    """Shorter alternatives to ``text``, longest first, for when it must share the row of key
+    hints."""
 
 
 class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -100,6 +104,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     model: ViewModel
     lanes: LaneLog
     probe: Probe
+    """A snapshot of the validators and of the links between them."""
     unable: dict[NodeId, Inability | None]
     """For each node, the reason why it couldn't vote even if all its links worked."""
     margin: Margin
@@ -113,7 +118,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     faults: tuple[FaultLine, ...] = ()
     """The periods of the faults so far, each with whether any request was exposed to it."""
     shortfalls: tuple[Shortfall, ...] = ()
-    """The times at which a vault reported less stock than its tokens need."""
+    """The periods in which a vault reported less of a commodity than the tokens that it backs."""
     reading: Reading
     """The latest measurement of the run, which may be some frames old."""
     figures: dict[str, list[Measured]]
@@ -123,7 +128,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The playback state; see ``Player.mode``."""
     speed: str
     stretch: str = ""
-    """The description of the automatic pace; empty at a fixed speed."""
+    """The text that describes the playback speed while the dashboard chooses it; otherwise empty.
+    It is unrelated to the stretches of a lane."""
     read_market: Callable[[], Market]
     read_register: Callable[[], Register]
     tab: Tab
@@ -147,7 +153,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The message above the key hints."""
     prompt: Prompt | None = None
     receipts: tuple[tuple[str, str], ...] = ()
-    """The text and the style of the results of the latest typed verbs."""
+    """The (text, style) of each result of the ledger actions that the user typed last."""
     verdict: tuple[Statement, ...] = ()
     """The result of a finished run, and for a replay whether it matches the recording."""
     breakpoint: str = ""
@@ -156,7 +162,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     real: bool = False
     """Whether the run uses real processes."""
     is_lengthened: bool = False
-    """Whether the run goes on under a duration that ``--live`` has extended."""
+    """Whether ``--live`` has extended the run beyond its scenario's duration."""
 
     @lazy
     def market(self) -> Market:
@@ -165,6 +171,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def register(self) -> Register:
+        """The parties' holdings, which are read only if a panel shows them."""
         return self.read_register()
 
     @property
@@ -178,6 +185,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def voters(self) -> Voters:
+        """The run's validator sets, and the periods in which members could not vote."""
         assert self.service.voters, "only the summaries of old releases lack the record"
         return self.service.voters
 
@@ -188,8 +196,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def alone(self) -> list[NodeId]:
-        """The members that have asked for a view change alone. They count for the margin, but vote
-        again only under a new leader."""
+        """The members that have asked for a view change that no other member has joined. They are
+        healthy and so count for ``margin``, but they won't vote until the view changes."""
         able = self.margin.taking_part
         return [node for node in able if self.absent.get(node) is Inability.ALONE]
 
@@ -202,7 +210,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return stretches_of(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
 
     def present(self, node: NodeId) -> list[Stretch]:
-        """A node's stretches that last now, the worst first."""
+        """Return the node's stretches that include the present moment, the worst state first."""
         stretches = self.stretches.get(node, [])
         lasting = [
             stretch
@@ -213,7 +221,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def troubles(self) -> dict[NodeId, Stretch]:
-        """The members that are not well now, each with its worst trouble."""
+        """Each member that is in a bad state now, with the stretch of its worst such state."""
         worst = {}
         for node in self.committee.ids:
             if troubles := [stretch for stretch in self.present(node) if stretch.mark.is_trouble]:
@@ -222,8 +230,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def shown_us(self) -> int:
-        """The time up to the present that the lanes cover. Unless the user has zoomed, it reaches
-        back to before the first trouble."""
+        """The width of the lanes' time window, which ends at the present. Unless the user has
+        zoomed, it is wide enough to include the first fault or outage."""
         if self.zoom_us is not None:
             return min(self.zoom_us, self.now_us + 1)
         starts_us = [line.from_us for line in self.model.history.faults[:1]]
@@ -231,7 +239,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             period.from_us for period in self.service.periods[:2] if period.state != "serving"
         ]
         since_us = self.now_us - min(starts_us, default=self.now_us)
-        # A run of days is played too fast for a window of seconds.
+        # Show all of a finished or long run. A long one plays too fast for a window of seconds.
         if self.mode == "OVER" or self.now_us > LONG_RUN_US:
             return self.now_us
         # Show a quarter more than the time since the first trouble, so that its start is visible.
@@ -243,8 +251,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def axis_us(self) -> int:
-        """The end of a time axis that covers what has been played, and the planned faults. It grows
-        by doubling, so that the marks stay in place in between."""
+        """The end of the time axis, which covers the run so far and all planned faults. The axis
+        grows by doubling, so that its marks don't move with every frame."""
         planned_us = [fault.until_us or fault.from_us or 0 for fault in self.info.faults]
         end_us = MIN_AXIS_US
         while end_us <= max([self.now_us, *planned_us]):
@@ -268,9 +276,10 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.model.ballots.shown(self.model.height, self.chosen)
 
     def bars(self, ballot: Ballot) -> dict[NodeId, Bar]:
-        """The waits of each node for a block. Those that don't vote on it have an empty bar."""
+        """Return each node's bar in the waterfall of ``ballot``; a non-voter's bar is empty."""
         ballots, bars = self.model.ballots, dict.fromkeys(self.info.ids, Bar())
-        now_us = min(self.now_us, self.service.length_us)  # a finished run gives its checks time
+        # After its end, a run goes on briefly for the checks. The bars must not grow meanwhile.
+        now_us = min(self.now_us, self.service.length_us)
         for node in self.probe.nodes:
             if node.id in ballots.committee(ballot.block.sequence):
                 bars[node.id] = ballots.bar(ballot, node.id, now_us if node.up else None)
@@ -296,17 +305,20 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def view(self) -> View:
-        """The consensus view to show: the one that most validators are in, or during a view change
-        the last one entered. If they are fewer than a quorum, it is at least the last view that a
-        quorum entered."""
+        """The one view number to show for the whole network, whose validators may disagree.
+
+        It is the most common view among them. While that view is only requested, the last view that
+        was entered is shown. If less than a quorum shares the most common view, the result is never
+        below the last view that a quorum entered.
+        """
         committee, nodes = self.committee, self.voting
         height = 0
-        if self.info.protocol.rounds:  # rounds of earlier heights don't count
+        if self.info.protocol.rounds:  # Views restart at 0 with each block, as in QBFT.
             height = self.model.height
             nodes = tuple(node for node in nodes if node.executed >= height)
         # View changes are keyed by a tuple that begins with (epoch, height).
-        places = self.model.history.view_changes.items()
-        changes = [change for place, change in places if place[:2] == (committee.epoch, height)]
+        by_key = self.model.history.view_changes.items()
+        changes = [change for key, change in by_key if key[:2] == (committee.epoch, height)]
         entered = [node.view for node in nodes if node.active] + [
             change.view for change in changes if change.entered
         ]
@@ -325,8 +337,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def leader(self) -> NodeId:
-        """The validator that is shown as the leader. A protocol with elections has none before the
-        first, and one without leaders never has."""
+        """The validator to label as the leader: ``primary``, but empty until a protocol with
+        elections (such as Raft) has elected its first leader."""
         is_unknown = self.info.protocol.elects and not self.model.history.elected
         return "" if is_unknown else self.primary
 
@@ -336,7 +348,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         committee = self.committee
         nodes = [node for node in self.probe.nodes if node.up and node.epoch == committee.epoch]
         for index, node in enumerate(nodes):
-            # A replica with rounds is active as soon as it asks for one, before the round begins.
+            # In a protocol such as QBFT, a replica calls itself active as soon as it has asked for
+            # a new round. Show it as changing views until that round has really begun.
             is_current = self.info.protocol.rounds and node.executed >= self.model.height
             if is_current and node.view == self._asked_for(node):
                 nodes[index] = msgspec.structs.replace(node, active=False)
@@ -373,7 +386,8 @@ def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
 
 
 def statements(result: RunResult) -> list[Statement]:
-    """The dashboard's RESULT lines; unless the run failed or forked, its warnings come first."""
+    """Return the lines of a finished run's verdict. Warnings come before the exit code, unless the
+    run failed or forked."""
     outcome, code = outcome_of(result), int(result.exit_code)
     conclusion = verdict.conclusion(outcome, code)
     closing = f"{conclusion}, exit code {code}; digest {result.digest[:8]}"
@@ -386,7 +400,7 @@ def statements(result: RunResult) -> list[Statement]:
     )
     # `closing` has the verdict and exit code, and `concerns` all that went wrong in the run.
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
-    # The brief wording takes the tone's colour, and so must say why it isn't green.
+    # The short wording is shown in the warning colour too, so it must mention the warning.
     if outcome.tone == "warning" and concerns and not outcome.violated:
         conclusion += ", but a warning"
     briefs = [f"{conclusion}, exit {code}"]
@@ -415,7 +429,7 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
         at_us = check.findings[0].at_us if check.findings else 0
         detail = verdict.detail if verdict is not None else ""
         reason = check.unjudged()
-        if verdict is not None:  # the summary decides which checks count
+        if verdict is not None:  # Once the run is over, its final result overrides the live status.
             reason = "" if verdict.judged else verdict.detail
         kind = (verdict or check.result()).kind if breaches else check.kind
         applies = not isinstance(check, NotApplicable)

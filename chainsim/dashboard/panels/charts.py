@@ -54,7 +54,8 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
 
 
 def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> list[list[Span]]:
-    """The rows of a bar chart from the top down. Any value above zero has a bar."""
+    """Return the rows of a bar chart from the top down. Any value above zero has a bar. The full
+    height stands for the largest value, but for at least ``min_top``."""
     # A cell has eight steps of height, and a bar's length is counted in those steps.
     steps, top = len(BARS) - 1, max(min_top, *values)
     lengths = [ceil(value * steps * height / top) for value in values]
@@ -70,22 +71,23 @@ def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> li
 
 
 def _mark_outages(scene: Scene, axis: TimeAxis, finals: list[int], line: list[Span]) -> None:
-    """Overwrites cells of ``line`` with a band for each outage. Only an ongoing one is solid."""
+    """Draw a band into ``line`` for each outage; that of an ongoing outage is filled solid.
+    ``finals`` is the number of requests that became final in each column."""
     columns = list(enumerate(pairwise(axis.edges_us)))
     for outage in scene.outages:
         if outage.until_us <= axis.edges_us[0]:
             continue
-        # A finished run goes on for a while for its checks. That time is no part of an outage.
+        # An ongoing outage extends to the right edge, but only while the run is not over.
         until_us = outage.until_us if outage.is_over or scene.mode == "OVER" else axis.edges_us[-1]
         covered = [
             column for column, (start, end) in columns if start < until_us and outage.from_us < end
         ]
         names: tuple[str, ...] = f"stopped {long_duration(outage.length_us)}", "stopped", "stop"
-        # Results can arrive without an honest quorum. The band then begins after the last of them,
-        # and is shorter than the outage.
+        # Some requests may become final even during an outage. The band then begins after the last
+        # of them, so its label must not state the outage's full length.
         if served := [column for column in covered[1:-1] if finals[column]]:
             covered, names = covered[covered.index(served[-1]) + 1 :], names[1:]
-        # The first or last column may also have results. Keep the bottom cell of their bar.
+        # The outage's first and last columns may also have bars, which the band must not cover.
         covered = [column for column in covered if not finals[column]] or covered
         if covered:
             styles = ("fail.word", "fail.fill") if outage.is_over else ("fail.pill", "solid")

@@ -1,7 +1,7 @@
 """The dashboard's box of tokens: how much of each bond or commodity token is outstanding.
 
 Its title shows how much of the *cap* on issuance is used. After a fork, the box instead lists the
-balances on which the branches disagree.
+balances on which the branches disagree. A ``Row`` is one screen line, made of (text, style) spans.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def _cap(scene: Scene, width: int) -> Row:
 
 
 def _table(scene: Scene, width: int) -> list[Row]:
-    """A row for each token or class. Those in trouble come first, so that they stay in sight."""
+    """Return a row for each token or group of tokens, with those that have a problem first."""
     table = []
     groups = scene.register.groups
     for name in sorted(groups, key=lambda name: not _trouble(groups[name])):
@@ -91,7 +91,7 @@ def _table(scene: Scene, width: int) -> list[Row]:
         if not scene.register.programme.cap:
             headings.remove("of cap")
         table.insert(0, [span(heading, "head") for heading in headings])
-        # The last columns give way to the names.
+        # Drop columns from the right until the table fits.
         while len(table[0]) > 2 and sum(_widths(table)) + 2 * len(table[0]) > width:
             table = [line[: len(table[0]) - 1] for line in table]
     return list(_aligned(table, width))
@@ -123,8 +123,8 @@ def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
 
 
 def _balances(differences: Differences, hues: dict[str, str], width: int) -> Iterator[list[Span]]:
-    """Yields the headings, and each balance on every branch. If rounding would hide a difference
-    in any row, all later columns give differences from the first."""
+    """Yield the headings, and a row for each disputed balance with its amount on every branch. If
+    rounded amounts would look equal, the later branches show their difference from the first."""
     units, (first, *others) = differences.units, differences.branches
     is_relative = False
     for balance in differences.balances:
@@ -149,7 +149,7 @@ def _balances(differences: Differences, hues: dict[str, str], width: int) -> Ite
 
 
 def _widths(table: Sequence[Sequence[Span]]) -> list[int]:
-    """The widths of a table's columns. A row with fewer cells has no part in them."""
+    """Return the widths of a table's columns, ignoring rows that lack some cells."""
     count = max(map(len, table), default=0)
     full_rows = [line for line in table if len(line) == count]
     return [max(cell_len(line[column][0]) for line in full_rows) for column in range(count)]

@@ -21,19 +21,22 @@ from scenarios.workload.script import Script
 from scenarios.workload.steady import Steady
 
 COMPLETE_EVERY: Final = 11
-"""One seed in this many runs to the end, where late damage may show. Strategies take turns by the
-seed's number, so a prime keeps the complete runs from always falling to the same strategy."""
+"""One seed in this many is not cut, so that damage that appears late can still be found. The search
+rotates its strategies by seed; a prime keeps those seeds from all getting the same strategy."""
 LATER_MOMENTS: Final = 5
-"""The number of moments with planned transactions that the network must serve after the faults."""
+"""After the last fault, the run keeps the transactions of at least this many distinct times, to
+show that the network works again."""
 
 
 def ended_early(
     scenario: Scenario, plan: Sequence[Submission], calm_us: int, margin_us: int
 ) -> Scenario:
-    """The scenario up to a few transactions after ``calm_us`` and after its own faults, plus
-    ``margin_us``. It lasts longer where a workload can't be cut, as in the middle of an auction.
+    """Return the scenario cut off soon after its faults, or unchanged if it can't be cut.
 
-    The scenario stays complete for some seeds, and if an event may trigger its own faults later.
+    The new end is ``margin_us`` after the first few transactions of ``plan`` that follow both
+    ``calm_us`` and the scenario's last fault. It is later if it would split a workload that must
+    stay whole, such as an auction. A scenario with a fault that an event triggers (``when``) is
+    never cut, because that fault's time is unknown.
     """
     if scenario.seed % COMPLETE_EVERY == COMPLETE_EVERY - 1:
         return scenario

@@ -1,9 +1,9 @@
-"""The steps that all search strategies share: drawing size, disk, network and traffic, and adding
-faults.
+"""Builds random variations of a scenario for the bug search: the helpers that all strategies share.
 
-Each step takes a scenario and returns a changed copy. The *base* is the scenario that the user
-gave, and the *fault model* (``model``) says what may be drawn. The *fault budget* keeps the faults
-within what a correct protocol must survive. Probabilities are in parts per million.
+They draw the number of validators, the disk, the network and the traffic, and add faults. Each
+takes a scenario and returns a changed copy. The *base* is the scenario that the user gave, and the
+*fault model* (``model``) says what may be drawn. The *fault budget* keeps the faults within what a
+correct protocol must survive. Probabilities are in parts per million.
 """
 
 from __future__ import annotations
@@ -43,9 +43,10 @@ from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 
 STEADY: Final = 32
-"""The duration of steady traffic after the last fault may begin, in time-outs. It exceeds the
-deadline that the liveness check sets for a request, even if one primary is Byzantine."""
-LATENCIES: Final = 8
+"""The number of time-outs for which background traffic continues after the latest possible start of
+a fault. It outlasts the deadline that the liveness check sets for a request, even if one primary is
+Byzantine."""
+LATENCIES_PER_TIMEOUT: Final = 8
 """The number of message latencies that a time-out must cover for a view to succeed."""
 POLICIES: Final[dict[Policy, tuple[object, ...]]] = {
     "attestation_max_age_business_days": (0, 1, 1),
@@ -73,16 +74,17 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     changes: dict[str, object] = {"seed": seed}
     if model.sizes and not size_problem(base, n := stream.pick(model.sizes)):
         base = resized(base, n)
-    # If the base's own faults must take effect first, slower disks or links might prevent that.
+    # Drawn faults sometimes have to wait until the base's own faults, such as a removal of a
+    # validator, have taken effect. Slower disks or links might delay that, so they are left alone.
     if base.faults and Budget(base).earliest_us:
         return msgspec.structs.replace(base, seed=seed)
     if model.fsyncs:
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
     scenario = with_relative_fsync(msgspec.structs.replace(base, **changes), model)
     scenario = with_drawn_policies(scenario)
-    # Leaders are drawn only for a base with an [explore] table. Its own faults and time limit were
-    # chosen for the leaders that it has. Its own options of QBFT may imitate the Besu client, which
-    # has no list of leaders.
+    # The order of leaders is drawn only if the base has an [explore] table, and not in two cases:
+    # its faults or its time limit were chosen for its present leaders; or it sets QBFT options,
+    # perhaps to imitate Besu (a QBFT implementation), where leaders can't be listed.
     if table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
         scenario = with_drawn_leaders(scenario)
     return with_small_limits(slowed(scenario, model.slow_network), model)
@@ -133,30 +135,31 @@ def size_problem(base: Scenario, n: int) -> str:
 def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
     """With probability ``model.steady_traffic``, add regular transfers until long after the faults.
 
-    Unless that probability is zero, they are always added in two cases. A primary that censors one
-    client can hide behind the other clients' requests. On a slow network, the transfers test that
-    time-outs stay long enough.
+    Unless that probability is zero, the transfers are always added in two cases:
+
+    - A primary censors one client. Serving the other clients then lets it look healthy.
+    - The network is slow. The transfers then test that the time-outs stay long enough.
     """
     stream = Stream(scenario.seed, "explore/steady")
-    cast = cast_of(scenario)
+    participants = cast_of(scenario)
     censored = any(_is_censor(fault) for fault in scenario.faults)
     latency = scenario.network.latency
     high_us = latency.high if isinstance(latency, UniformLatency) else 0
     slow = is_slow(scenario)
     if not model.steady_traffic or not (stream.chance(model.steady_traffic) or censored or slow):
         return scenario
-    others: tuple[str, ...] = ()
+    uncensored: tuple[str, ...] = ()
     if censored:
-        scenario, others = _with_one_ignored(scenario, stream)
-    begin_us = last_beginning_us(cast, model)
-    timeout_us = max(cast.timeout_us, LATENCIES * high_us)
-    # Rates are per hour: this is three requests in two time-outs.
+        scenario, uncensored = _censor_one_client(scenario, stream)
+    begin_us = last_beginning_us(participants, model)
+    timeout_us = max(participants.timeout_us, LATENCIES_PER_TIMEOUT * high_us)
+    # The rate is per hour, and comes to three requests for every two time-outs.
     rate, start = HOUR_US * 3 // (2 * timeout_us), begin_us // 2
     stop = min(scenario.duration, begin_us + STEADY * timeout_us)
     steady = (
-        Transfers(rate=rate, start=start, stop=stop, between=others)
+        Transfers(rate=rate, start=start, stop=stop, between=uncensored)
         if has_assets(scenario)
-        else Requests(rate=rate, start=start, stop=stop, senders=others)
+        else Requests(rate=rate, start=start, stop=stop, senders=uncensored)
     )
     busier = msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
     return scenario if problems(msgspec.structs.replace(busier, faults=())) else busier
@@ -166,7 +169,7 @@ def _is_censor(fault: Fault) -> bool:
     return isinstance(fault, ByzantineFault) and fault.traits.CENSORS
 
 
-def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
+def _censor_one_client(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
     """Make all censoring validators ignore the same client. Return the new scenario, and the other
     clients' cash accounts (or ids, without assets) for background traffic."""
     spec = merged(scenario)
@@ -197,14 +200,14 @@ def with_faults(
 ) -> Scenario:
     """Add to ``base`` those of ``faults`` that its fault budget allows, preferring earlier ones.
 
-    ``complete`` adds the parties, observers and traffic that the faults need. If the protocol has
-    no disk, its validators' crashes become permanent.
+    ``complete`` adds the parties, observers and traffic that the faults need. If the protocol keeps
+    nothing on disk, a validator can't safely restart, so its crashes are made permanent.
     """
     budget = Budget(base)
     faults = [_postponed(fault, budget.earliest_us) for fault in faults]
-    for place, fault in enumerate(faults):
+    for index, fault in enumerate(faults):
         if fault.kind == "crash" and not declared(base).has_disk and Usage(base).revives(fault):
-            faults[place] = msgspec.structs.replace(fault, for_=None, until=None, every=None)
+            faults[index] = msgspec.structs.replace(fault, for_=None, until=None, every=None)
 
     def extended(drawn: list[Fault]) -> Scenario:
         return complete(msgspec.structs.replace(base, faults=(*base.faults, *drawn)))

@@ -1,10 +1,11 @@
-"""Draws which faults (*moves*) one random (*blind*) run of a protocol alone has, and how often.
+"""Chooses the kinds of fault, and their odds, for one random attack on a consensus protocol.
 
-``adversary`` makes the moves. Those that lose messages last for a few rounds, the *storm*. A
-*secret decision* is one that a single node makes and the others don't learn, and a *twin* is a
-second copy of a Byzantine node.
+Such a *blind* run simulates the protocol alone, and knows nothing about its messages' meaning. Its
+faults are called *moves*; the module ``adversary`` explains and applies them. Messages are lost
+only during the first few rounds, the *storm*. A *secret decision* is one that a single node makes
+and the others don't learn, as every fork requires. A *twin* is a second copy of a Byzantine node.
 
-Each run makes only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
+Each run uses only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
 several decisions, and a run in which everything goes wrong reaches none.
 """
 
@@ -38,7 +39,7 @@ KINDS: Final = {
     TWINS: (BYZANTINE,),
     ALTER: (BYZANTINE,),
 }
-"""The kinds of fault, as in ``--kinds``, that allow each move."""
+"""Move -> the kinds of fault, as the option ``--kinds`` names them, any of which permits it."""
 SHARES: Final = {
     "partition": 42,
     "damage": 15,
@@ -54,11 +55,11 @@ SHARES: Final = {
     TWINS: 55,
     ALTER: 50,
 }
-"""The percentage of the short storms that have each move."""
+"""Move -> the percentage of runs that use it, among the runs with a short storm."""
 LONG: Final = 30
 """The percentage of runs with a long storm."""
 LASTING: Final = ("partition", "partition", "damage", "hide", "delay", "slow")
-"""The moves of which a long storm always has one, and seldom more."""
+"""A long storm always has one of these moves, and seldom more. "partition" is twice as likely."""
 
 
 def allowed_moves(base: Scenario, model: FaultModel, *, is_byzantine: bool) -> frozenset[str]:
@@ -68,14 +69,15 @@ def allowed_moves(base: Scenario, model: FaultModel, *, is_byzantine: bool) -> f
         is_listed = not model.behaviours or behaviour in model.behaviours
         if not (is_byzantine and model.byzantine and is_listed):
             moves.discard(behaviour)
-    if not declared(base).has_disk:  # to its peers, a node that stays down is one that is cut off
+    # A node without a disk can't restart. It can only stay down, which isolating it covers already.
+    if not declared(base).has_disk:
         moves -= {"restart", "slow-disk", "torn-write"}
     return frozenset(moves)
 
 
 class Moves(msgspec.Struct, frozen=True, kw_only=True):
-    """The odds of one blind run, in parts per million. A *phase* is all messages of one kind in one
-    round."""
+    """The moves of one run. Chances are in parts per million. A *phase* is all messages of one kind
+    in one round, such as the PREPAREs of view 3."""
 
     partitioning: int
     """The chance that a round has a partition."""
@@ -84,38 +86,39 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
     damaging: int
     """The chance that a phase reaches only some nodes."""
     hiding: int
-    """The chance that one phase of a round reaches only one node, which is then unheard for a
+    """The chance that one phase of a round reaches only one node, which is then cut off for a
     while."""
     hides_alike: bool
-    """Whether later rounds hide the same kind of phase as the first, as attacks on locks do."""
+    """Whether every round hides the same kind of phase, as attacks on a protocol's locks need."""
     delaying: int
     """The chance that a phase arrives late, or a second time."""
     lags: bool
-    """Whether the nodes that a quorum can spare hear nothing until the secret decision."""
+    """Whether a minority of the nodes receives nothing until the secret decision."""
     restarting: int
-    """The chance that a node restarts after it has sent a message of one of a few kinds."""
+    """The chance that a node restarts just after sending a message of some randomly chosen
+    kinds."""
     slow_disks: bool
     tears_writes: bool
     twins: bool
     switching: int
-    """The chance that a new round changes a partition, or the copy of a twin that is heard."""
+    """The chance that a new round changes the partition, or which copy of a twin the others
+    hear."""
     lying: int
-    """The chance that a Byzantine node forges messages in a phase of one of a few kinds."""
+    """The chance that a Byzantine node forges its messages in a phase of some chosen kinds."""
     waits_for_secret: bool
-    """Whether lies begin only after the secret decision."""
+    """Whether the forging begins only after the secret decision."""
     keeps_secret: bool
-    """Whether the first decision of ``index`` stays secret."""
+    """Whether the first node to decide the log position ``index`` is cut off from the others."""
     index: int
-    """The position in the log at whose decision the run aims. It ends once that is decided and
-    known."""
+    """The log position that the run attacks. The run ends once its decision is known."""
     starts_late: bool
-    """Whether the storm begins only once the index before is decided."""
+    """Whether the storm begins only once the position before ``index`` is decided."""
     slowness: int
     """The factor by which messages are slower in the storm, so that they race with time-outs."""
     stormy: int
     """The number of rounds in which messages are lost or late."""
     is_quiet: bool
-    """Whether polls and resends are lost."""
+    """Whether the protocol's routine polls and resends, which would repair losses, are dropped."""
     period: int
     """Rounds that differ by a multiple of this get the same moves; 0 if no rounds do."""
     patience: int
@@ -125,7 +128,7 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
 
 def draw_moves(allowed: frozenset[str], stream: Stream, rounds: int = 1) -> Moves:
     """Draw the moves of one run, for a protocol whose decision takes this many ``rounds``."""
-    # Without Byzantine nodes, a fork takes more changes of the leader, and more often a restart.
+    # Without Byzantine nodes (twins), a fork needs more leader changes, and more often a restart.
     is_long = stream.chance((LONG if TWINS in allowed else 2 * LONG) * PERCENT)
     shares = SHARES if TWINS in allowed else SHARES | {"restart": 50}
     if is_long:

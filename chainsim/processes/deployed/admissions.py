@@ -1,11 +1,12 @@
 """Derives from the traces of real validators which of them refused each other's connections.
 
-``chainsim collect`` uses this when it checks a deployed network afterwards. A node whose key is not
-in force, or that is neither a validator nor a listed observer, reaches no other node. The checks
-are told that its links are cut, so they expect no progress or vote from it.
+A real node accepts a connection only from a validator or a listed observer that holds its current
+key. ``chainsim collect``, which checks a deployed network afterwards, must know about such
+refusals. It tells the checks that these links were cut, so that they expect no progress or vote
+over them.
 
-A ``History`` is one node's trace, and ``Access`` its latest entry with the node's keys and
-observers.
+A ``History`` is one node's trace. Its ``access`` is the latest entry that states the keys that the
+node holds, and the observers that it admits.
 """
 
 from __future__ import annotations
@@ -22,16 +23,18 @@ from consensus.types import Committee, NodeId
 
 
 class Admissions:
-    """Follows the validator set, and each node's keys and observers."""
+    """Tracks the validator set and each node's ``Access``, to tell which links are refused."""
 
     def __init__(self, committee: Committee, validators: Sequence[History]) -> None:
         self._epochs: Final = Epochs(committee)
         self._histories: Final = {history.node: history for history in validators}
         self._access: Final[dict[NodeId, Access | None]] = {}
+        """The ``Access`` of each validator that has run; None if its trace states none."""
         self._cut: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def after(self, record: Record) -> Hindered | None:
-        """Processes ``record``; returns a record of the refused links if they have changed."""
+        """Process ``record``. If it changes the set of refused links, return a ``Hindered``: the
+        record with which the simulator tells the checks about impaired links."""
         # Only the ledger's own (system) receipts change the validator set.
         if isinstance(record, Executed) and record.block and record.block.system_receipts:
             self._epochs.learn(record.block)
@@ -48,7 +51,7 @@ class Admissions:
         return Hindered(record.at_us, "", (), cut, 0, 0, cut)
 
     def _changes_access(self, record: Record) -> bool:
-        """Whether the record's validator starts or stops, or has read other observers."""
+        """Whether the record's validator has started or stopped, or has a new ``Access``."""
         history = self._histories.get(record.node)
         if history is None:
             return False
@@ -69,7 +72,8 @@ class Admissions:
         )
         if peer not in committees[-1] and peer not in listed:
             return False
-        # The valid key is the peer's latest as a member, or else the listed one.
+        # The valid key is the latest that the peer had as a validator, or else its key as an
+        # observer.
         keys = [committee.public_key(peer) for committee in committees if peer in committee]
         valid_key = keys[-1] if keys else listed[peer]
         return peer_access is None or valid_key in peer_access.keys

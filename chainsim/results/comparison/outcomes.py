@@ -1,8 +1,8 @@
 """Reads from a run's chain what became of each planned transaction, and how balances changed.
 
-A planned transaction is a *step*. Some steps open a *deal*, a trade or queued payment that ends
-later; its *fate* is to be settled, cancelled or expired. ``pairs`` compares the ``Outcomes`` of a
-run with those of the same run without faults.
+A planned transaction is a *step*. Some steps open a *deal*: a trade or queued payment that ends
+later. A deal's *fate* is to be settled, cancelled or expired. The module ``pairs`` compares the
+``Outcomes`` of a run with those of the same run without faults, to show what the faults changed.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Deal = tuple[str, str]
 
 
 class LedgerTime(NamedTuple):
-    """The ledger's time, and the true time at which a leader proposed it from its own clock."""
+    """A block's timestamp, which is from its leader's clock, and the true time of its proposal."""
 
     time_us: int = 0
     proposed_us: int = 0
@@ -82,8 +82,8 @@ class Outcomes:
         self._time = LedgerTime()
         rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
         self._clean_up: Final = {row.digest for row in requests.rows if row.cleans_up is not None}
-        """The requests that tidy up after a failed verb (a planned action), and so cause no
-        difference themselves."""
+        """The digests of the requests that undo the remains of a failed multi-step action. They are
+        only a consequence of that failure, and so are not reported as differences."""
         for block in chain:
             self._read(block, rows)
 
@@ -96,6 +96,7 @@ class Outcomes:
         return self._fates.get(deal, _NONE) if deal else _NONE
 
     def _read(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
+        """Record the outcomes in one block; ``rows`` has the planned requests by digest."""
         requests = block.batch.requests
         known = [
             row.batch for request in requests if (row := rows.get(request.digest)) and row.batch
@@ -138,8 +139,9 @@ class Outcomes:
             self._deals[request.digest], self._bodies[deal] = deal, body
 
     def _end_deals(self, receipt: Receipt, request: Request | None, outcome: Outcome) -> None:
-        """Records the outcome of each deal that a receipt ends. Payments are netted, so each gets
-        the postings that it would have had alone."""
+        """Record the outcome of each deal that a receipt ends. Queued payments settle in net
+        amounts, so each is given the postings that it would have had on its own."""
+        # A receipt's data are (name, value) pairs, among them a ``Deal`` for each that it ends.
         deals, body = receipt.data, request and body_in(request)
         if isinstance(body, tx.DvpSettle | tx.DvpCancel):
             deals = (("dvp", body.id),)

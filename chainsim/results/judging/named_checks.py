@@ -1,7 +1,8 @@
-"""Judges the names that a test passes to the test kit's ``check``.
+"""Evaluates the arguments of ``check(...)``, the assertion that users call on a run in their tests.
 
-Each is the name of a check, a group of checks such as ``"safety"``, or a *limit* on a figure, which
-is written as a comparison. ``Refused`` is the error for invalid input.
+An argument is the name of a check (``"agreement"``), a group of checks (``"safety"``), or a *limit*
+on a measured figure, written as a comparison (``"finality_p99 <= 2s"``). An invalid argument raises
+``Refused``.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ from scenarios.verbs.names import Names
 def named_complaints(
     run: RunResult | RunSummary, scenario: Scenario, names: Sequence[str]
 ) -> list[str]:
-    """A line for each named check that fails, and for each unmet limit. Raises ``Refused``."""
+    """Return one message for each check among ``names`` that failed, and for each limit that was
+    missed. Raises ``Refused``."""
     checks: Sequence[CheckResult | CheckLine] = run.checks
     known = [*CHECK_GROUPS, *(check.name for check in RANKS), *(scenario.expect.checks or ())]
     for name in names:
@@ -64,9 +66,9 @@ def unmet_limits(
 def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckLine]) -> None:
     """Warn the caller of ``check`` of each named check or group that has no verdict."""
     for name in names:
-        meant = [check for check in checks if is_named(name, check.name, check.kind)]
-        if not (is_limit(name) or any(check.judged for check in meant)):
-            reason = meant[0].detail if meant else "it does not apply to this run"
+        selected = [check for check in checks if is_named(name, check.name, check.kind)]
+        if not (is_limit(name) or any(check.judged for check in selected)):
+            reason = selected[0].detail if selected else "it does not apply to this run"
             advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'))
 
 
@@ -79,7 +81,7 @@ def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
 
 
 def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:
-    """Reads a limit as the scenario's file would. Raises ``Refused``."""
+    """Parse and validate a limit by the same rules as in a scenario file. Raises ``Refused``."""
     genesis = cheap_genesis(scenario)
     try:
         table = read_limit(text)

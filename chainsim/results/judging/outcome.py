@@ -21,15 +21,16 @@ from chainsim.support.exit_codes import ExitCode
 
 SAFETY_KINDS: Final = ("safety", "money")
 CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}
-"""The kinds of checks that each group covers. "liveness" is no group, but the name of a check."""
+"""The group names that a user may give in place of a check's name, with the kinds of check in each.
+"liveness" needs no entry, because a single check has that name."""
 _CACHE_KEY: Final = "_outcome"
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:
     """The outcome of a fresh or stored run; cached for a summary.
 
-    A summary's stored outcome can't be used: older releases knew fewer concerns, and a caller may
-    have replaced the expectations since.
+    The outcome that a summary stores is ignored. It may come from an older release that knew fewer
+    concerns, or a caller may have replaced the summary's expectations since.
     """
     if not isinstance(run, RunSummary):
         return _judge(run)
@@ -40,28 +41,32 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
 
 
 def _judge(run: RunResult | RunSummary) -> Outcome:
+    """Derive the outcome from the run's checks, expectations and figures."""
     checks: Sequence[CheckResult | CheckLine] = run.checks
+    # Coverage checks demand that something happened at least once; an interrupted run is excused.
     if run.ended == "interrupted":
         checks = [check for check in checks if check.kind != "coverage"]
     failed = {
         "safety" if check.kind in SAFETY_KINDS else check.kind for check in checks if not check.ok
     }
     violated = tuple(kind for kind in get_args(Failure) if kind in failed)
-    unasked = {line.subject for line in run.expectations if not line.asked}
+    ignored = {line.subject for line in run.expectations if not line.asked}
     outage = run.service.longest_outage()
     is_long = outage is not None and outage.length_us >= LONG_OUTAGE_US
     money = run.money.details
-    # Scenarios may compress a day into seconds. Even a healthy network then carries some transfers
-    # past its end, so only obligations, such as coupons, count as late.
-    timed = money if run.clock.is_real or run.service.hours else run.obligations
+    # Some scenarios compress a day into seconds, so that even a healthy network finishes some
+    # transfers on the next day. There, only obligations with a due date, such as coupons, can be
+    # late.
+    deadlined = money if run.clock.is_real or run.service.hours else run.obligations
     is_waiting = bool(run.value_date.waiting and money.count("open"))
+    # Whether each concern applies to this run. The docstring of ``Concern`` explains the names.
     applies = {
         "diverged": bool(run.divergences or (run.fork and run.fork.inquiry == "diverged")),
         "escaped": bool(run.money.escapes),
         "shortfall": bool(run.shortfalls),
         "unpaid": run.money.has_failures("unpaid"),
         "failed": run.money.has_failures("failed", "unsold"),
-        "late": timed.count("late") > 0,
+        "late": deadlined.count("late") > 0,
         "overnight": any(credit.overnight for credit in run.money.credit or ()),
         "changed": run.changes is not None and run.changes.balance_count > 0,
         "open": run.ended != "interrupted" and is_waiting and not run.money.waits_only_for_orders,
@@ -93,21 +98,22 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         tone=tone,
         concerns=concerns,
         violated=violated,
-        ignored=tuple(kind for kind in violated if kind in unasked),
+        ignored=tuple(kind for kind in violated if kind in ignored),
         judged=judged,
         undecided=is_undecided(run),
     )
 
 
 def gravely_censored(fault: FaultLine) -> list[Censored]:
-    """The requests whose results a fault faked, or that it kept out for ``LONG_OUTAGE_US`` or
-    more."""
+    """Return the censored requests that deserve a warning: the client was given a fake result, or
+    the request was kept out of the blocks for at least ``LONG_OUTAGE_US``."""
     entries = fault.censored or ()
     return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
 
 
 def loads_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
-    """The steady loads that fell behind in a load test. Other runs may overload on purpose."""
+    """Return the constant-rate workloads with which the network failed to keep up. Only load tests
+    count, because other scenarios may overload the network on purpose."""
     loads = run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
     return [load for load in loads if load.is_tested and load.keeps_up is False]
 
@@ -118,8 +124,8 @@ def is_undecided(run: RunResult | RunSummary) -> bool:
 
 
 def _is_stuck(run: RunResult | RunSummary) -> bool:
-    """Whether a run that replays a fixed schedule of events decided nothing new afterwards,
-    although its network was then healthy."""
+    """Whether the run replayed a fixed list of events (a *schedule*), and then decided no new block
+    although the network was healthy again."""
     if not run.schedule or run.ended == "failed":
         return False
     return not run.schedule.has_decided
@@ -130,8 +136,10 @@ def _is_liveness_unjudged(run: RunResult | RunSummary) -> bool:
 
 
 def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
-    """The faults that never had an effect, each with its last active period. Empty for a run that
-    was cut short, because their effects might have come later."""
+    """Return the faults that never had an effect; of a repeating fault, only its last period.
+
+    The list is empty if the run was cut short, because the effects might have come later.
+    """
     if run.ended in ("interrupted", "failed"):
         return []
     effective = {fault.index for fault in run.faults if not fault.no_effect}
@@ -141,8 +149,11 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
 
 
 def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
-    """The faults that had an effect, but met no request and caused no outage, each with its first
-    such period. Empty if the run was cut short, or if a property failed: they may be the cause."""
+    """Return the faults that took effect but tested nothing: they affected no request and caused no
+    outage. Of a repeating fault, only the first such period is returned.
+
+    The list is empty if the run was cut short, or if a check failed, perhaps because of them.
+    """
     is_violated = any(not check.ok and check.kind != "coverage" for check in run.checks)
     if run.ended in ("interrupted", "failed") or is_violated or run.schedule:
         return []
@@ -154,5 +165,6 @@ def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
 
 
 def is_named(name: str, check: str, kind: str) -> bool:
-    """Whether ``name``, as a user gave it, stands for a check of this kind, or for its group."""
+    """Whether the user's ``name`` selects the check called ``check``: either directly, or by naming
+    a group that includes the check's ``kind``."""
     return name == check or kind in CHECK_GROUPS.get(name, ())

@@ -1,10 +1,12 @@
-"""The window of a simulated run: the time from 0 that its figures, such as uptime, cover.
+"""The *window* of a simulated run: the period from time 0 over which figures such as uptime count.
 
-A simulation stops once no work is left, and any late event postpones that, even a fault without
-effect. The stop would thus be an unfair end for figures. So with *real days* (24 virtual hours
-each) the window follows from the scenario alone, and its idle rest counts. From version 6 of the
-scenario schema, that holds for all days. Under older schemas with shorter, *compressed* days,
-``duration`` is only a limit, which is often far beyond the work.
+A simulation stops as soon as no work is left, and any late event postpones that, even a harmless
+fault. Ending the window there would make runs incomparable. So it normally ends at the scenario's
+``duration``, and the idle time after the stop counts too.
+
+The exception is files older than version 6 of the scenario format whose days are *compressed* to
+less than 24 virtual hours. Their ``duration`` is only a limit, often far beyond the work, so the
+window ends with the workloads. A run is *lengthened* if it goes on beyond its ``duration``.
 
 Traffic and machines' load are measured only until the simulation stops. So is everything in an
 interrupted run, or in one of real processes.
@@ -42,8 +44,11 @@ def ends_with_duration(scenario: Scenario) -> bool:
 def hours_by_day(
     scenario: Scenario, openings: Iterable[tuple[int, date]]
 ) -> dict[date, tuple[int, int]]:
-    """The opening hours of each day that the plan opens. Without ``calendar.hours``, a real day is
-    open for 24 hours, and a compressed one has none: even a healthy network may open it late."""
+    """Return (opening, closing) time for each business day that the scenario opens.
+
+    Without ``calendar.hours``, a 24-hour day is open throughout. A compressed day is then left out,
+    because it is so short that even a healthy network may open it late.
+    """
     first, closed, _ = planned_days(scenario)
     starts = starts_of(openings, {}, first, closed)
     if hours := hours_of(scenario):
@@ -54,9 +59,9 @@ def hours_by_day(
 def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: int) -> int:
     """The end of the window of a simulation that stopped at ``stopped_us``.
 
-    In real days, and from schema 6 on, it is the scenario's duration. Otherwise the window covers
-    the run, the times of all workloads and the opening ``hours`` of the last of their days, up to
-    the duration.
+    Normally that is the scenario's duration. For an old file with compressed days, it is the end of
+    the last workload or of that day's opening ``hours``, but at most the duration. It is never
+    before ``stopped_us``.
     """
     end_us = scenario.duration
     if not ends_with_duration(scenario):
@@ -86,8 +91,8 @@ def stated_window(service: Service) -> str:
 
 
 def may_hide_stop(faults: Iterable[FaultLine]) -> bool:
-    """Whether a fault began that no request met, which makes the uptime an upper bound. Most stops
-    show only while a request waits, even under a fault that seems to have had no effect."""
+    """Whether some fault was active while no request was waiting. An outage usually shows only by a
+    waiting request, so one may have gone unnoticed, and the uptime is only an upper bound."""
     return any(fault.began and fault.untested for fault in faults)
 
 
@@ -97,8 +102,11 @@ def bound_note(name: str, faults: Iterable[FaultLine]) -> str:
 
 
 def labelled(figure: Measured, service: Service, stopped_us: int) -> str:
-    """A figure after its label. Uptime also names its window if the run was lengthened, or if over
-    1 % of it follows the stop at ``stopped_us``. Readers would take it for a share of the run."""
+    """Format a figure after its label.
+
+    Readers take uptime for a share of the simulated time. So its window is stated too if that
+    differs: if the run was lengthened, or if over 1 % of the window follows ``stopped_us``.
+    """
     text = f"{figure.metric.label} {figure}"
     if figure.name == "uptime_ppm" and service.lengthened_from_us:
         text += f" of {seconds(service.window_us(*UP_STATES))}"

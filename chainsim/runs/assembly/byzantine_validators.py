@@ -21,8 +21,8 @@ from scenarios.schema import Scenario
 
 
 def turns_validators(scenario: Scenario, fault: Fault) -> bool:
-    """Whether the validators that a fault hits count as Byzantine once it begins. Scheduled clock
-    errors are judged together instead, by ``clocks_apart``."""
+    """Whether a fault makes the validators that it hits count as Byzantine. It is False for
+    scheduled clock errors, whose combined effect ``clocks_apart`` judges."""
     if not fault.makes_hostile() or is_foreseen(fault):
         return False
     return declared(scenario).fault_model != "crash" or fault.exceeds_crash_model()

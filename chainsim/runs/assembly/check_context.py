@@ -55,7 +55,8 @@ def _largest_request(setup: Setup) -> Request:
 
 
 def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
-    """Maps (node, hardware setting) to the scenario path at which that node overrides it."""
+    """Map (node, hardware setting) to the place in the scenario file where that node overrides the
+    setting, so that a finding can point to it."""
     paths = {}
     for path, node, name in own_values(scenario):
         if name.startswith("cpu."):
@@ -91,6 +92,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
     entry_nodes = {client: setup.spec.entry_nodes.of(party) for client, party in clients.items()}
     watching = {}
     for observer in light_observers(scenario):
+        # A step ``is_typed`` if the user added it during the run, so it was not known in advance.
         foreseen = (step for step in setup.plan if not step.is_typed)
         names, parties = watch_list(observer.watch, setup.genesis, foreseen)
         watching[observer.id] = Watching(names, observer.max_age, parties)

@@ -1,11 +1,13 @@
-"""Follows each sent step (planned transaction) to its result, and finishes it or keeps it to send
-again.
+"""Follows each sent *step* (planned transaction) to its result, and decides whether to retry it.
 
-A result arrives twice: in a block, which shows what money has moved, and in the client's answer.
+The simulator learns a result twice: from the block, which shows what money has moved, and from the
+reply that the client gets.
 
-A refusal may be due only to a fault that has delayed an earlier step. The refused step is then
-*held* for another attempt, or *parked* until that earlier step, its *remedy*, has succeeded (see
-``resending``). A step is *displaced* if later steps overtook it and spent its funds.
+A fault can change the order of steps. If Alice's client is down, her payment to Bob is *deferred*,
+and Bob's later payment may be refused for lack of funds. Such a refusal should not be final. Bob's
+step is *parked* until Alice's, its *remedy*, has succeeded, and is then *held*: queued to be sent
+again. Alice's step is *displaced* if later steps have meanwhile spent her funds. All this matters
+only once some step has been deferred (``waiting.is_disturbed``). ``resending`` finds the remedies.
 """
 
 from __future__ import annotations
@@ -48,8 +50,9 @@ class Attempts:
         effects: list[Effect],
         on_done: Callable[[int, DispatchStep], None],
     ) -> None:
-        """``answer_us`` is the time that a reply may take. Alarms are appended to ``effects``.
-        ``on_done`` gets the time and each finished step, before later steps stop waiting for it."""
+        """``answer_us`` is the time that a reply may take. Timers to set are appended to
+        ``effects``. ``on_done`` is called with the time and each finished step, before the steps
+        that wait for it are released."""
         self._on_done: Final = on_done
         self._senders: Final = senders
         self._waiting: Final = waiting
@@ -67,11 +70,11 @@ class Attempts:
         self.unfunded: Final[set[DispatchStep]] = set()
         """The held steps that were refused for lack of funds, and don't have them yet."""
         self.doubts_receipts = False
-        """Whether clients may get false results, so that a bid counts only once a block shows
-        it."""
+        """Whether a fault may give clients false results. A bid then counts only once it is in a
+        block."""
 
     def begin(self, now_us: int, step: DispatchStep) -> None:
-        """Mark a step as sent, with the operation that fits the ledger now."""
+        """Mark a step as sent, and encode its transaction for the ledger's present state."""
         step.operation = self._operation(step)
         step.state = "sent"
         step.sent_us = now_us
@@ -89,14 +92,15 @@ class Attempts:
             return self._moves.operation(step)
         if step in self._counts:
             return self._counts.operation(step)
-        if step.plan.verb:  # Its close follows its bid, so only a cash account may change.
+        if step.plan.verb:  # In an action such as ``buy``, only the cash account may have changed.
             return self._purchases.operation(step)
         if self._arrears and (operation := self._arrears.operation(step)):
             return operation
         return self._auctions.operation(step) if self._auctions else step.plan.operation
 
     def on_block(self, now_us: int, block: Block) -> None:
-        """Follow the results, bids and money of a new block, which ``funds`` has seen."""
+        """Process the results, bids and payments of a new block. ``funds`` must have seen it
+        first."""
         if self._arrears:
             self._arrears.on_block(block)
         positions = {}
@@ -114,7 +118,8 @@ class Attempts:
             self._release_credited(now_us)
 
     def on_netted(self, now_us: int, netted: Netted) -> None:
-        """Follow the payments of a screened run, a fast estimate that makes no blocks."""
+        """Like ``on_block``, for a *screened* run: a fast estimate that nets payments without
+        blocks."""
         for digest, code in netted.codes.items():
             if step := self._unexecuted.pop(digest, None):
                 self._on_executed(now_us, step, code)
@@ -130,7 +135,8 @@ class Attempts:
             self._funds.on_ended(step)
             if self._arrears:
                 self._arrears.on_success(step)
-            if self._resending.was_deferred(step):  # its client may never get the reply
+            # Other steps may wait for this one, and its troubled client may never get the reply.
+            if self._resending.was_deferred(step):
                 self._effects.append(Alarm(now_us + self._answer_us, "reply", step))
 
     def _release_credited(self, now_us: int) -> None:
@@ -145,25 +151,27 @@ class Attempts:
     def is_early(self, step: DispatchStep, code: str) -> bool:
         """Whether a client reports a deferred step's success before its block has been seen.
 
-        Only real processes do that. Refused steps need the block, so the result is taken from
-        there.
+        That happens only with real processes. The report is then ignored: the steps that wait for
+        this one need the payments in its block.
         """
         return code == OK and step.executed_us < step.sent_us and self._resending.was_deferred(step)
 
     def on_result(self, now_us: int, answered: DispatchStep, code: str) -> None:
-        """Mark a step as done, or keep it for resending if its refusal may not last."""
-        if answered.state != "sent":  # the ledger showed its result before its client got it
+        """Handle a client's result: finish the step, or keep it if it was refused and may be
+        retried."""
+        if answered.state != "sent":  # Its block has already settled the matter.
             return
         answered.code, plan = code, answered.plan
         is_believed = code == OK and not (self.doubts_receipts and plan.type in BIDS)
-        if is_believed and self._auctions:  # of real processes, a client may report first
+        if is_believed and self._auctions:  # With real processes, a reply can precede its block.
             self._auctions.books.enter(plan.party, plan.type, answered.operation)
         if code == OK or not self._keep_refused(now_us, answered):
             self.finish(now_us, answered)
         self._waiting.review_closings()
 
     def finish(self, now_us: int, ended: DispatchStep) -> None:
-        """Mark a step as done, and also the parked steps that have nothing left to wait for."""
+        """Mark a step as done. Each step that was parked for it is then retried, or finished
+        too."""
         undecided = [ended]
         for step in undecided:
             if step is not ended and self._keep_refused(now_us, step):
@@ -179,8 +187,9 @@ class Attempts:
 
     def _keep_refused(self, now_us: int, step: DispatchStep) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""
-        if isinstance(step, CleanUp):  # its verb decides what follows
+        if isinstance(step, CleanUp):  # It undoes a failed action, which has its own retry logic.
             return False
+        # If the ledger's state now calls for a different transaction, retry at once with that.
         is_stale = step.operation != self._operation(step) and may_be_repeated(step.plan, step.code)
         if not is_stale:
             awaits_funds = self._waiting.is_disturbed and self._resending.watch(step, step.code)
@@ -194,10 +203,12 @@ class Attempts:
                 return True
             step.waited_for = remedy.index
         self._waiting.hold(step)
+        # Deferring for no client ("") cancels a deferral: later steps wait for this one again.
         self._waiting.defer(now_us, step, "")
         return True
 
     def _hold_unfunded(self, now_us: int, step: DispatchStep) -> None:
+        """Queue a step that lacked funds; ``decide_unfunded`` examines it when its turn comes."""
         self.unfunded.add(step)
         self._waiting.hold(step)
         self._waiting.defer(now_us, step, "")
@@ -208,7 +219,7 @@ class Attempts:
         return is_credited and funds.can_pay(step) and funds.covers_as_planned(step)
 
     def _is_displaced(self, step: DispatchStep) -> bool:
-        """Whether steps that overtook a step have spent the funds that it has by the plan."""
+        """Whether the step can't pay now, although it could have paid in the planned order."""
         funds = self._funds
         return bool(step.last_absent) and not funds.can_pay(step) and funds.covers_as_planned(step)
 
@@ -217,7 +228,8 @@ class Attempts:
             self._hold_unfunded(now_us, step)
 
     def decide_unfunded(self, now_us: int, queues: Queues) -> None:
-        """Release, park or give up a step that lacked funds, once no earlier one is under way."""
+        """For each step at the head of ``queues`` that lacked funds: send it again if the funds
+        have come, park it if they may still come, and otherwise give it up."""
         while (step := queues.first()) and step in self.unfunded:
             self.unfunded.remove(step)
             if self.is_funded(step):

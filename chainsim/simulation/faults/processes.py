@@ -1,8 +1,9 @@
 """Stops and restarts processes for crashes, power cuts, full disks and key rotations.
 
 The fault scheduler calls it when a fault begins or ends, and hosts call it at each disk write. A
-``Window`` is one activation of a fault, and ``window.touched`` is its tally of effects. A host with
-a *standby* has a second, spare site in another city, to which it can move.
+``Window`` is one activation of a fault. ``window.of(Down)`` yields its actions of one type,
+``window.hit`` resolves their targets to hosts, and ``window.touched`` records what effect it had.
+A host with a *standby* has a spare site in another city, to which it can move.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ _SURVIVAL: Final[dict[str, Survival]] = {
     "rejoins": "unnoticed",
     "restart": "written",
 }
-"""The mode of a crash -> how much of the host's disk survives it."""
+"""The mode of a crash -> what survives on the host's disk: the synced data, nothing, nothing but
+without the node noticing the loss, or all that was written."""
 ENDS_PROCESSES: Final = (Down, FullDisk, NewKey, PowerCut, RecoverNext)
 """The basic actions that may kill a process."""
 
@@ -42,8 +44,8 @@ class ProcessFaults:
         self._on_stop: Final = on_stop
         self._world: Final = world
         self._active: Final = active
-        self._recovered = 0
-        """The index, in order of id, of the next member for proactive recovery."""
+        self._next_recovery = 0
+        """Whose turn it is for proactive recovery, as an index into the validators sorted by id."""
 
     def strike(self, now_us: int, window: Window) -> None:
         """Apply a fault's crashes, key rotations, view changes and disk damage when it begins."""
@@ -59,8 +61,8 @@ class ProcessFaults:
             window.touched.why = self._recover_next(now_us, window)
         for leave in window.of(Leave):
             for host in window.hit(leave.nodes):
-                # In an event of its own: the node may not have booted yet, or be amid the step
-                # that triggered the fault.
+                # Schedule this as a separate event. The node may not have booted yet, or may still
+                # be handling the event that triggered the fault.
                 host.push(now_us, TIMER, host.request_view_change, window.touched)
         for rot in window.of(Rot):
             for host in window.hit(rot.nodes):
@@ -85,6 +87,8 @@ class ProcessFaults:
                 host.disk.crash("nothing")
 
     def _take_down(self, now_us: int, window: Window, host: SimHost, mode: str) -> None:
+        """Crash a running host. If it is down already, only its disk is affected, or it
+        restarts."""
         survival = _SURVIVAL[mode]
         if mode == "amnesia" and host.standby and not self._has_lost_disk(host, host.spare_city):
             survival = "synced"  # the other site has a copy of all that was durable
@@ -129,13 +133,13 @@ class ProcessFaults:
         if down >= committee.n - committee.quorum:
             return "put off: as many were down as the network can miss"
         members.sort(key=lambda host: host.id)
-        first = self._recovered % len(members)
+        first = self._next_recovery % len(members)
         turns = members[first:] + members[:first]
         host = next((member for member in turns if member.up and member.keys is not None), None)
         if host is None:
             return "put off: nobody was up"
         assert host.keys is not None
-        self._recovered = members.index(host) + 1
+        self._next_recovery = members.index(host) + 1
         window.stops(host)
         self.rotate_key(now_us, host)
         client, operation, cosigners = world.council(
@@ -156,7 +160,7 @@ class ProcessFaults:
                 host.boot(now_us)
 
     def stays_down(self, host: SimHost) -> None:
-        """Attribute a prevented boot to the earliest active fault that keeps the node down."""
+        """Record that a boot was prevented, as an effect of the earliest fault that prevents it."""
         holding = [window for window in self._active if window.holds_down(host)]
         min(holding, key=lambda window: (window.began_us, window.order)).stops(host)
 
@@ -178,7 +182,9 @@ class ProcessFaults:
                     self._on_stop(now_us)
 
     def reaches(self, now_us: int, host: SimHost, boundary: str) -> None:
-        """Trigger any power cut that waits for ``host`` to finish this disk write or fsync."""
+        """Trigger any power cut that waits for ``host`` to reach this ``boundary``: "written" after
+        a disk write, or "synced" after an fsync. No power cut fires once the scenario's time is
+        up."""
         for window in () if self._world.closed else self._active:
             for cut in window.of(PowerCut):
                 if window.struck or cut.boundary != boundary or host not in window.hit(cut.nodes):

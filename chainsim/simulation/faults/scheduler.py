@@ -6,7 +6,9 @@ as ``primary``. A ``stage`` fault is one step of a scripted schedule, and begins
 ends.
 
 ``triggers`` matches the events that faults wait for; ``interpreter`` and ``processes`` apply the
-faults. The simulator also asks here whether faults allow it to skip idle time.
+faults. The simulator also asks here whether it may *skip idle time*: measure one period of an idle
+network, and extrapolate from that sample. The world is *closed* once the scenario's duration is
+over; the run may then go on to let faults end and requests finish.
 """
 
 from __future__ import annotations
@@ -47,15 +49,16 @@ from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
 _INDEX_SHIFT: Final = 20
-"""Event ids depend on the fault and its activation, not on scheduling order. At equal times, ends
-come before beginnings."""
+"""An event's id packs the begin bit, the fault's index and the number of its activation. So at
+equal times, ends come before beginnings, and the order doesn't depend on when they were
+scheduled."""
 
 NEAR_INTERVALS: Final = 600
-"""After the scenario's duration, a run still waits for a fault that ends within this many intervals
-between status messages, or within the duration once more if that is longer."""
+"""After the scenario's duration, the run waits for a fault to end if that takes at most this many
+heartbeat (status) intervals, or at most the scenario's duration again."""
 DISTANT_INTERVALS: Final = 10_000
-"""Faults that end up to this many status intervals later are awaited only if the service needs it.
-Any later end is treated as never."""
+"""A fault that ends later still, but within this many intervals, is *distant*: the run waits for it
+only if the service can't recover otherwise. A fault that ends after that counts as permanent."""
 
 Watcher = Callable[[int, str, SimHost, int | None, Message | None], Iterable[Fault]]
 """A callback that returns faults to add, given (time, event, host, sequence, message)."""
@@ -78,6 +81,8 @@ class FaultScheduler:
         self._outsiders: Final = Outsiders(world, self._announce)
         self._triggers: Final = Triggers(world)
         self._duplicates: dict[bytes, int] = {}
+        """Hash of a fault's actions -> the number of faults with it, so that equal ones get
+        different seeds."""
         self._windows: Final[list[Window]] = []
         self._cues: Final = Cues()
         self._stage: ActiveStage | None = None
@@ -90,13 +95,16 @@ class FaultScheduler:
         self.executed, self.in_force = self.orders.executed, self.orders.in_force
         self.awaited: Final = self._triggers.awaited
         self.ahead = 0
-        """The number of pending fault starts and ends, plus hosts still finishing slowed work."""
-        self._beginnings = self._closed_us = 0
+        """The number of things that the run must still wait for: scheduled starts and ends of
+        faults, and hosts that are finishing slowed work."""
+        self._beginnings = 0
+        """The number of scheduled starts among ``ahead``."""
+        self._closed_us = 0
         self.watcher: Watcher | None = None
         """A callback that may add faults; while it is set, no idle time is skipped."""
         self.choosers: Mapping[int, Chooser] = {}
-        """Fault index -> a test's function that selects messages in place of the fault's
-        ``picks``."""
+        """Fault index -> a test's function that selects the messages that the fault hits. It
+        replaces the fault's list of message numbers, ``picks``."""
         self.changes = 0
         """The number of times that a fault has begun or ended so far."""
         self.before_change: Callable[[int], None] | None = None
@@ -129,8 +137,8 @@ class FaultScheduler:
     def watch(self, events: Iterable[str], watcher: Watcher) -> None:
         """Let ``watcher`` add faults at these trigger events, until ``self.watcher`` is cleared.
 
-        An added fault must be triggered by the current event or, if its start time has passed, have
-        matched no message so far. A scenario that lists the added faults then gives the same run.
+        A scenario that lists the added faults from the start must give the same run. So an added
+        fault must either be triggered by the current event, or have matched no earlier message.
         """
         self.watcher = watcher
         self._triggers.listen_for(events)
@@ -163,6 +171,8 @@ class FaultScheduler:
         return planned
 
     def _await(self, planned: Planned, event: str) -> None:
+        """Make a fault wait for ``event``. A stage waits for the previous stage, if there is
+        one."""
         if event != STAGE_ENDED:
             self._triggers.add(planned, event)
         elif self._last_stage is None:
@@ -178,8 +188,9 @@ class FaultScheduler:
         self.orders.add(party, number, self._planned[index])
 
     def hostile(self, until_us: int) -> frozenset[NodeId] | None:
-        """Predict the validators that single faults make Byzantine by ``until_us``; None if the
-        targets depend on the run. Clock faults are judged together, by ``clocks_apart``."""
+        """Predict which validators the faults will make Byzantine by ``until_us``; None if that
+        depends on the run. Scheduled clock errors are left out, since ``clocks_apart`` judges
+        them."""
         byzantine: dict[NodeId, None] = {}
         for planned in self._planned:
             if not planned.fault.makes_hostile() or is_foreseen(planned.fault):
@@ -197,7 +208,8 @@ class FaultScheduler:
         return frozenset(byzantine)
 
     def expect_no_more(self) -> None:
-        """Declare the faults complete, so that nodes that can't crash skip their crash checks."""
+        """Declare that no more faults will be added. Nodes that no fault can crash may then skip
+        the bookkeeping for crashes."""
         if self.watcher is not None:
             return
         selectors = {
@@ -214,7 +226,7 @@ class FaultScheduler:
 
     def on_joined(self, now_us: int, host: SimHost) -> None:
         """Apply the active faults to a host that has just joined the network."""
-        self._announce(now_us)  # A period with a change can't serve as a sample of idle time.
+        self._announce(now_us)  # This keeps the current period from becoming a sample of idle time.
         for window in self.active:
             window.include(host)
             if any(window.of(Miscalculate)) and host in window.hosts and host.kind == "validator":
@@ -227,7 +239,7 @@ class FaultScheduler:
         return any(window.disguises_host(host) for window in self.active)
 
     def deeds(self) -> dict[int, tuple[Deeds, ...]]:
-        """Fault index -> the acts of its Byzantine validators in its latest activation, if any."""
+        """Fault index -> what its Byzantine validators did in its latest activation."""
         return {
             planned.index: planned.latest.deeds()
             for planned in self._planned
@@ -257,8 +269,8 @@ class FaultScheduler:
         self.standbys.review(now_us)
 
     def is_steady(self) -> bool:
-        """Whether the faults allow skipping idle time. A long run may also skip under random and
-        Byzantine faults, provided that ``irregularities`` stays the same for a whole period."""
+        """Whether the faults allow skipping idle time. Under random or Byzantine faults, skipping
+        is inexact. It is then allowed only in a long run, while ``irregularities`` doesn't grow."""
         if self.watcher is not None or not all(window.is_steady for window in self.active):
             return False
         if self._world.settings.may_estimate(self._world.now_us):
@@ -268,10 +280,11 @@ class FaultScheduler:
         )
 
     def spares_messages(self) -> bool:
-        """Whether no fault acts on the messages and timers of running nodes, or counts them."""
+        """Whether the faults leave running nodes' messages and timers alone, and don't count
+        them."""
         if self.watcher is not None or self._world.network.gates or self._triggers.on_idle_events():
             return False
-        if any(host.paused for host in self._world.hosts[1:]):  # it collects its messages
+        if any(host.paused for host in self._world.hosts[1:]):  # A paused host buffers messages.
             return False
         return all(
             window.is_steady and not (window.rules or window.disguises) for window in self.active
@@ -282,8 +295,8 @@ class FaultScheduler:
         return not (self.watcher or self.active or self._triggers.is_waiting())
 
     def irregularities(self) -> int:
-        """Count the active faults' irregular acts, and the messages and timers that triggers have
-        counted. A period with any of these is not a sample of idle time."""
+        """Count the faults' one-off acts, and the messages and timers that their triggers have
+        counted. A period in which this number grows can't serve as a sample of idle time."""
         acts = sum(window.irregularities() for window in self.active)
         return acts + sum(planned.matches for planned in self._triggers.on_idle_events())
 
@@ -366,7 +379,8 @@ class FaultScheduler:
         window = planned.latest
         if window is None or window not in self.active or self._world.closed:
             return False
-        # Slowed work is timed when it begins, and a stage can move its own end.
+        # Slowed work gets its finishing time from the fault's end, and a stage can move its own
+        # end.
         if any(isinstance(action, Slow | SlowDisk | Gate) for action in planned.primitives):
             return False
         if ended.primitives() != planned.primitives or self.changes_targets(index, ended):
@@ -379,8 +393,8 @@ class FaultScheduler:
         return True
 
     def changes_targets(self, index: int, ended: Fault) -> bool:
-        """Whether ending fault ``index`` early, as ``ended``, would turn one of its target names
-        from a node into that party's client."""
+        """Whether replacing fault ``index`` with ``ended`` would change its targets. A name that is
+        both a node and a party can stand for either, depending on the fault's times."""
         window = self._planned[index].latest
         return window is not None and window.selection.differs_in(ended)
 
@@ -397,7 +411,7 @@ class FaultScheduler:
             self._schedule_end(window, at_us)
 
     def _end_us(self, now_us: int, fault: Fault) -> int | None:
-        if fault.ENDS_THEN:
+        if fault.ENDS_THEN:  # Such a fault begins at time 0, and ``at`` is its end.
             return fault.at
         length_us = fault.length_us()
         if length_us is not None:
@@ -424,7 +438,7 @@ class FaultScheduler:
             self._outsiders.stop(window)
         self.standbys.review(now_us)
         self._emit(now_us, window)
-        # Free the list; from here on, it only matters whether the fault affected any link.
+        # Save memory: keep one link, because from here on it only matters whether there were any.
         window.links = window.links and window.links[:1]
         if any(window.of(Gate)):
             self._stage = None
@@ -432,6 +446,7 @@ class FaultScheduler:
             self._begin(now_us, planned)
 
     def _announce(self, now_us: int) -> None:
+        """Count a change of the faults, and tell ``before_change`` before it takes effect."""
         self.changes += 1
         if self.before_change is not None:
             self.before_change(now_us)
@@ -488,7 +503,7 @@ class FaultScheduler:
                 self._trigger(now_us, planned, event)
 
     def _trigger(self, now_us: int, planned: Planned, event: str) -> None:
-        if event == SENT:  # the message leaves first
+        if event == SENT:  # Begin a microsecond later, so that the message still leaves.
             self._schedule(planned, now_us + 1)
         else:
             self._begin(now_us, planned)

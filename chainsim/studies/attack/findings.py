@@ -1,8 +1,9 @@
-"""Combines the answers of ``chainsim attack`` with the remedy and the test's assumptions.
+"""Assembles the findings of ``chainsim attack``: its results, its assumptions and a remedy.
 
-The test asks which *goals*, such as halting the ledger, a coalition of *members* can reach. They
-may do so by their *seats* (places in the validator set), by their *powers* (what the ledger permits
-their roles), or as the *entry nodes* through which other parties send their requests.
+The command asks which *goals*, such as halting the ledger, a coalition of institutions (the
+*members*) can reach. They have three means: their *seats* (places in the validator set), their
+*powers* (what the ledger permits their roles), and the *entry nodes* that they run, through which
+other parties send requests. A *remedy* is a change to the network that would stop them.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from scenarios.market.committee import listed_leaders
 def findings_of(
     market: AttackedMarket, goals: Sequence[GoalResult], leader_remedy: LeaderRemedy | None = None
 ) -> AttackFindings:
-    """The findings of a test whose goals have these results."""
+    """Return the findings, given the result for each goal."""
     scenario, members = market.scenario, market.members
     protocol = scenario.consensus.protocol
     outsiders = members.others(party.id for party in market.genesis.parties)
@@ -35,7 +36,8 @@ def findings_of(
     dependants = tuple(filter(members.serve, outsiders))
     used = {node for party in dependants for node in members.route(party)}
     has_freeze = any(row.goal is Aim.VETO_FREEZE and row.demonstration for row in goals)
-    # Scripts may change the validator set. ``sittings`` lists the sets that faults and verbs plan.
+    # Scripted transactions can change the validator set, and so can faults and governance actions.
+    # ``sittings`` yields the first set, and one more for each change of the latter kind.
     has_scripted_change = any(map(market.changes_validators, market.plan))
     return AttackFindings(
         scenario=scenario.name,
@@ -64,15 +66,16 @@ def findings_of(
 
 
 def leaders_without_members(market: AttackedMarket) -> tuple[str, ...]:
-    """Propose a list of leaders that leaves out the members and their institutions.
+    """Propose a list of the validators that may lead, without any that the members own.
 
-    It is empty if they can't lead anyway, or if f faults could stop all the other validators.
+    It is empty if the members can't lead anyway, or if at most f others remain, since f faults
+    could then leave no leader.
     """
     members = market.members
     others = [id_ for id_ in members.validators if id_ not in members.owned]
     if not members.may_lead or len(others) <= members.tolerated:
         return ()
-    # The user's own list is a policy, so others join it only if too few of it would remain.
+    # Prefer the scenario's own list of leaders, and extend it only if at most f of it would remain.
     still_listed = [id_ for id_ in listed_leaders(market.scenario) if id_ not in members.owned]
     if len(set(still_listed).intersection(others)) > members.tolerated:
         return tuple(still_listed)
@@ -80,9 +83,11 @@ def leaders_without_members(market: AttackedMarket) -> tuple[str, ...]:
 
 
 def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:
-    """Work out how to bring the members within f, and which goals that would rule out."""
+    """Work out how to reduce the members' share of the seats to at most f, and which goals they
+    could then no longer reach."""
     members = market.members
-    # Some thresholds lie above f + 1, but the protocol promises progress only up to f.
+    # Some goals need more than f + 1 seats. The remedy still aims at f, since only then does the
+    # protocol guarantee progress.
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
     by_seats = (row.goal for row in possible if row.means is Means.SEATS)
     # Fewer seats don't help if they can also reach a goal as entry nodes or by their roles.

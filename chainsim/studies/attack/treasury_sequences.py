@@ -1,8 +1,9 @@
-"""The ways to drain the treasury without selling debt, which ``chainsim attack`` tries.
+"""Two attacks in which colluding parties drain the treasury, for ``chainsim attack`` to try.
 
-Each sends transactions to a ``Trial``, a private copy of the ledger, and returns what it hit, or
-None if the ledger refused. ``trial.do`` signs with the group's own keys, and ``trial.routine``
-sends harmless business that others may sign too. Names with ``_e4`` have four implied decimals.
+Each sends transactions to a ``Trial``, a private copy of the ledger. It returns a ``Subject`` (the
+party or asset concerned) if it worked, and None if the ledger refused. ``trial.do`` sends a
+transaction with the colluders' own keys (``trial.keys``). ``trial.routine`` sends ordinary
+business, which honest parties may sign too. Names with ``_e4`` have four implied decimals.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ from nodes.ledger.values.records import MAX_AMOUNT
 
 
 def fix_high_coupon(trial: Trial) -> Subject | None:
-    """Fix the reference rate of the first floating coupon that is still open at 99 %."""
+    """Try to set a floating-rate bond's reference rate to 99 % for a coming coupon. If the ledger
+    refuses, try again on each later day, up to the coupon's record date."""
     if not any(row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
         return None  # none of their roles may fix a rate, so don't wait for the coupon
     for series in trial.opening.debt:
@@ -40,7 +42,8 @@ def fix_high_coupon(trial: Trial) -> Subject | None:
 
 
 def overpay(trial: Trial) -> Subject | None:
-    """Let the ministry pay all its cash for one minor unit of a currency or a commodity."""
+    """Try to make the ministry pay all its cash to a colluder, in a trade for almost nothing: one
+    minor unit of another currency or a commodity."""
     ledger = trial.ledger
     theirs = [holding for holding in trial.opening.holdings if holding.party.id in trial.keys]
     # Try each pair of the group's holdings as (the treasury, the seller). The role ``mof`` is the
@@ -50,7 +53,7 @@ def overpay(trial: Trial) -> Subject | None:
         if not is_treasury or firm == ministry:
             continue
         price = tx.Money(cash.asset, min(cash.amount, MAX_AMOUNT) or 10**8)
-        if not cash.amount:  # its revenue comes later
+        if not cash.amount:  # The treasury is empty so far; stand in for its later revenue.
             trial.routine(tx.CashMint(account=treasury, amount=price))
         goods = _get_goods(trial, account, cash.asset)
         if goods is None:

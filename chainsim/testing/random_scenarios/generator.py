@@ -1,13 +1,13 @@
 """Generates random scenarios for which the correct verdict is known from their faults alone.
 
-Every scenario is safe, because at most f validators are Byzantine. Only crashes, high latency and
-Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum with a
-leader, and the run must be live, or the crashes alone leave no quorum. Faults of clients and
-observers change neither.
+Tests run them, and compare the checks' verdict with the known one. Every scenario must be safe,
+because at most f validators are Byzantine. Only crashes, high latency and Byzantine behaviour may
+be permanent. They leave one of two cases: the honest validators still form a quorum with a leader,
+and the run must be live; or the crashes alone leave no quorum.
 
-Quantities are chosen independently and log-uniformly (``spread``). Each scenario also gets a random
-*budget* of messages, which caps the number of transfers and sets lower limits for the periodic
-timers, such as the interval of the STATUS message that each validator broadcasts.
+Quantities are chosen independently and log-uniformly (``spread``). To keep runs cheap, each
+scenario gets a random *budget*, a rough number of messages. It caps the number of transfers, and
+keeps periodic timers from firing too often, such as that of each validator's STATUS heartbeat.
 
 Probabilities are in parts per million, and rates are per hour. ``Usage`` tells how much of the
 protocol's fault tolerance a scenario uses up: a negative ``safety_margin`` means too many faults.
@@ -55,15 +55,17 @@ LONG_FAULT_US: Final = 10 * MINUTE_US
 OVERLOAD_TRANSFERS: Final = 20
 """A shorter burst doesn't count as overload, whatever its rate."""
 MAX_GOSSIPING: Final = 7
-"""Gossip multiplies the messages by the number of validators."""
+"""The most validators with which gossip is turned on, since each then relays every message."""
 _MATRIX: Final = "pakistan-gulf"
 """The built-in table of latencies between cities."""
 
 
 def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenario:
-    """Return the validated scenario for ``seed``; it is equal on every machine. Without
-    ``additions`` it has no observer, reconfiguration, market, attack, distant validator, steady
-    load or list of leaders. With ``besu`` it runs under that preset."""
+    """Return the validated scenario for ``seed``, which is the same on every machine.
+
+    ``additions=False`` leaves out observers, reconfiguration, markets, attacks, distant validators,
+    steady load and lists of leaders. ``besu`` configures QBFT to behave like the Besu client.
+    """
     stream = Stream(seed, "generator")
     scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
     # Each aspect has a random stream of its own, so its draws don't shift those of the others.
@@ -146,6 +148,7 @@ def _with_random_qbft(scenario: Scenario, budget: int, busy_us: int) -> Scenario
     if stream.chance(500_000):
         return scenario
     n, settings = len(scenario.validators), scenario.consensus
+    # Toss a coin for each option; the call of ``Qbft`` below shows which flag sets which.
     early, forgets, strict, adaptive, paced, gossip, empty, capped = (
         stream.chance(500_000) for _ in range(8)
     )
@@ -155,14 +158,14 @@ def _with_random_qbft(scenario: Scenario, budget: int, busy_us: int) -> Scenario
     copies = n if gossip else 1
     run_us = busy_us + 4 * settings.request_timeout
     empty_us = max(run_us * 8 * n * n * copies // budget, settings.status_interval * copies)
-    # A cap on the round time-out is live only if a round fits into it, and no quorum needs a
-    # validator that ran ahead.
+    # Capping the round time-out is safe for liveness only if a whole round fits under the cap, and
+    # if no validator is faulty, so that a quorum can do without one that has run ahead in rounds.
     transfers = sum(_count(burst) for burst in scenario.workload if isinstance(burst, Transfers))
     round_us = settings.status_interval + scenario.disk.fsync + transfers * _service_us(scenario)
     cap_us = max(settings.request_timeout, 16 * copies * round_us) * spread(stream, 1, 8)
     empty_us *= spread(stream, 1, 8) if empty else 1
     capped = capped and early and not usage.faulty
-    # Under a cap, rounds that lose their messages could fail for ever.
+    # Resending stays on under a cap: otherwise rounds that lose messages could fail for ever.
     sends_once = stream.chance(500_000) and not capped
     return _with_qbft(
         scenario,
@@ -295,7 +298,8 @@ def _consensus(
     drain_us = block_interval + 3 * round_trip_us + transfers * _service_us(scenario)
     stuck_us = scenario.duration if ends_without_quorum(scenario) else 0
 
-    # Clients resend each open request to all validators every second request time-out.
+    # Clients resend each open request to all validators every second request time-out. So estimate
+    # the total time that requests wait, and choose a time-out whose resends fit the budget.
     waiting_us = 0
     for burst in bursts:
         ends = [end_us(fault) for fault in scenario.faults if (fault.begins_us() or 0) < burst.stop]
@@ -306,7 +310,7 @@ def _consensus(
     status_interval = max(
         spread(stream, 20 * MILLISECOND_US, 30 * SECOND_US),
         run_us * n * n // budget,
-        3 * round_trip_us + MILLISECOND_US,  # the loader's limit, at the highest jitter
+        3 * round_trip_us + MILLISECOND_US,  # the least that the loader accepts at any jitter
         4 * broadcast_us,  # if STATUS alone saturated a node, delays would have no bound
     )
     checkpoint_interval = spread(stream, 1, 100)

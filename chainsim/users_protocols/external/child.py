@@ -29,15 +29,17 @@ T = TypeVar("T")
 
 POLL_MS: Final = 100
 CHECKPOINT_EVERY: Final = 8
-"""The number of exchanges, of up to ``POLL_MS`` each, between two checks whether to stop."""
+"""The number of exchanges between two calls of ``checkpoint``, which raises if the user has asked
+to stop. An exchange takes up to ``POLL_MS`` before it makes such calls itself."""
 CHUNK_BYTES: Final = 1 << 16
 BULK_PAUSE_S: Final = 0.002
-"""The time between two reads in ``Child.repeats``, so that not every answer wakes chainsim."""
+"""The pause between two reads in ``Child.repeats``, so that answers are read in bulk."""
 BULK_SILENCE_S: Final = 1.0
 """The time without an answer after which ``Child.repeats`` gives up."""
 STDERR_BYTES: Final = 4_000
-"""The length of the end of standard error that a failure shows, and a timeline for each event."""
+"""Only this many bytes at the end of the child's standard error are kept for display."""
 SHOWN_BYTES: Final = 600
+"""Error messages quote at most this many bytes of a line."""
 
 
 class ChildFailure(Exception):
@@ -45,7 +47,8 @@ class ChildFailure(Exception):
     exit, malformed, oversized, misuse, panic, livelock or nondeterminism."""
 
     needs_hash_seed = False
-    """Whether a ``Node`` differed only between processes, and ``PYTHONHASHSEED`` is not fixed."""
+    """Whether the likely cause is Python's hash randomisation: a ``Node`` subclass behaved
+    differently only in another process, and ``PYTHONHASHSEED`` is not set."""
 
     def __init__(self, kind: str, message: str) -> None:
         super().__init__(kind, message)
@@ -82,12 +85,14 @@ class Child:
         """Whether no run has used the child."""
         self._timeout_s: Final = timeout_s()
         self._line = b""
+        """The last line sent to the child, for error messages."""
         self._exchanges = 0
         self._stderr = b""
-        self._untaken = 0
+        self._new_stderr_bytes = 0
         """The number of bytes of standard error since the last ``take_stderr``."""
         self._process, end = _start(command)
         self._end: Final = weakref.finalize(self, end)
+        """Kills the child; it also runs when this object is collected, or when Python exits."""
         process = self._process
         assert process.stdin and process.stdout and process.stderr  # noqa: PT018
         self._in, self._out, self._err = (
@@ -99,6 +104,7 @@ class Child:
         for descriptor in (self._out, self._err):
             self._poll.register(descriptor, READABLE)
         self._only_output: Final = [(self._out, READABLE)]
+        """The result of a poll if the child has answered, and written nothing to standard error."""
         answer = self.exchange(wire.ENCODER.encode(wire.Hello(wire.VERSION)))
         self.greeting: Final = self.decode(wire.GREETING, answer)
         if self.greeting.version != wire.VERSION:
@@ -116,7 +122,7 @@ class Child:
         if not unsent and self._poll.poll(POLL_MS) == self._only_output:
             chunk = os.read(self._out, CHUNK_BYTES)
             answer, newline, more = chunk.partition(b"\n")
-            if newline and not more:  # nearly always
+            if newline and not more:  # The usual, fast case: one read got exactly one line.
                 self.is_ready = True
                 return answer
         return self._await_answer(unsent, chunk)
@@ -142,7 +148,7 @@ class Child:
             # The time for which chainsim itself was suspended doesn't count.
             waited_s += min(wall_clock.seconds_since(start_ns), 2 * POLL_MS / 1000)
             if not ready and self._process.poll() is not None:
-                self._exited()
+                self._fail_on_exit()
             if waited_s > self._timeout_s:
                 part = f" after writing {shown(bytes(answer))}" if answer else ""
                 self.fail(
@@ -153,9 +159,11 @@ class Child:
                 )
 
     def repeats(self, transcript: Sequence[tuple[bytes, bytes]]) -> bool:
-        """Write a transcript's lines without waiting for each answer, and return whether all
-        answers are the recorded ones. False proves nothing: the child may be slow, or unable to
-        read several lines at once. The child is unusable afterwards."""
+        """Test quickly whether the child answers each line of ``transcript`` as was recorded there.
+
+        All lines are written without waiting for answers. False doesn't prove nondeterminism: the
+        child may be slow, or unable to read several lines at once. It is unusable afterwards.
+        """
         self.is_ready = False
         unsent = bytearray(b"".join(line + b"\n" for line, _ in transcript))
         expected = bytearray(b"".join(answer + b"\n" for _, answer in transcript))
@@ -199,7 +207,7 @@ class Child:
         """Return the child's standard error since the last call, cut to its end if long. It
         includes everything that the child wrote before its last answer."""
         self._read_stderr()
-        count, self._untaken = self._untaken, 0
+        count, self._new_stderr_bytes = self._new_stderr_bytes, 0
         text = self._stderr[-count:].decode(errors="replace") if count else ""
         return f"({count - STDERR_BYTES:,} bytes cut) {text}" if count > STDERR_BYTES else text
 
@@ -208,7 +216,7 @@ class Child:
         if not self.is_ready or self._process.poll() is not None:
             return False
         self._read_stderr()
-        self._stderr, self._untaken = b"", 0
+        self._stderr, self._new_stderr_bytes = b"", 0
         return all(descriptor != self._out for descriptor, _ in self._poll.poll(0))
 
     def cpu_ns(self) -> int:
@@ -228,17 +236,18 @@ class Child:
             return data
         except OSError as error:
             if is_broken_pipe(error):
-                self._exited()
+                self._fail_on_exit()
             raise
 
     def _read(self, answer: bytearray) -> bool:
         """Append the available output to ``answer``; True once the line is complete."""
         chunk = os.read(self._out, CHUNK_BYTES)
         if not chunk:
-            self._exited()
+            self._fail_on_exit()
         return self._append(answer, chunk)
 
     def _append(self, answer: bytearray, chunk: bytes) -> bool:
+        """Append ``chunk`` to ``answer`` and check it; return whether the line is complete."""
         answer += chunk
         if len(answer) > wire.MAX_LINE_BYTES:
             self.fail("oversized", f"wrote a line of more than {wire.MAX_LINE_BYTES:,} bytes")
@@ -253,11 +262,11 @@ class Child:
             with suppress(BlockingIOError, KeyError):
                 chunk = os.read(self._err, 1 << 20)
                 self._stderr = (self._stderr + chunk)[-STDERR_BYTES:]
-                self._untaken += len(chunk)
+                self._new_stderr_bytes += len(chunk)
                 if not chunk:
                     self._poll.unregister(self._err)
 
-    def _exited(self) -> NoReturn:
+    def _fail_on_exit(self) -> NoReturn:
         try:
             code = self._process.wait(1)
         except subprocess.TimeoutExpired:

@@ -1,18 +1,17 @@
 """Reads the days on which a market is closed from an iCalendar file (RFC 5545).
 
-Public calendars also list observances, half days and regional holidays. The first two leave the
-market open; for the last, the scenario must say which apply.
+Public calendars list more than public holidays, so each event is classified:
 
-What each kind of event does to the market:
+- An event of whole days closes the market.
+- An event with times closes it on each day on which it covers 09:00 to 16:00.
+- A cancelled event, an observance, an optional holiday or a half day leaves it open.
+- A regional holiday is an error, until the user lists it in the option ``open`` or ``closed``.
+- A recurring event closes it only in the years for which the file also has one-off events, or until
+  2060 if it has none.
+- A yearly rule with ``BYMONTHDAY`` but no month closes it in every month, and one with ``BYWEEKNO``
+  but no day all week. That may not be what was meant, so it gets a warning.
 
-- Whole days: closed.
-- With times: closed on each day of which it covers 09:00 to 16:00.
-- Cancelled, or labelled as an observance, an optional holiday or a half day: open.
-- Labelled as regional, as Google's calendars do: refused until ``open`` or ``closed`` decides.
-- Recurring, with exceptions and moved dates; ``DTSTART`` is always the first: closed in the years
-  of the events that don't recur; if there are none, until 2060.
-- Yearly, with ``BYMONTHDAY`` but no month, or ``BYWEEKNO`` but no day: closed every month, or all
-  week; a warning offers the other reading.
+The user's option ``where`` selects events by a property, such as their region.
 """
 
 from __future__ import annotations
@@ -174,14 +173,15 @@ _BOOKKEEPING: Final = ("UID", "DTSTAMP", "CREATED", "LAST-MODIFIED", "SEQUENCE")
 _ABSENT: Final = "(none)"
 """The value of a label that an event lacks. An empty value would mean all regions."""
 _FEW_VALUES: Final = 12
-"""A property with free text counts as a label if it has this few values (``check_properties``)."""
+"""A free-text property may state the kind of event if it has at most this many distinct values."""
 
 
 class _Reader:
     """Collects the closed days of a file's events, and the events that leave the market open.
 
-    An event's *places* are the properties that may name its regions, and its *labels* are those
-    that may state its kind. The option ``where`` can select events by both.
+    Two sorts of property may show that an event doesn't apply to this market. Its *places* may name
+    regions (such as LOCATION), and its *labels* may state its kind (such as CATEGORIES). The option
+    ``where`` can select events by both, and the dicts called ``places`` hold both.
     """
 
     def __init__(self, options: Reading, events: list[Any]) -> None:
@@ -190,8 +190,10 @@ class _Reader:
         self._recurring: Days = []
         self._count = 0
         self._latest: Final[dict[tuple[str, str], int]] = defaultdict(int)
+        """(UID, RECURRENCE-ID) -> the number of that event's latest revision."""
         self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
-        self._series: Final[set[str]] = set()
+        """UID -> the dates of a recurring event that other events replace."""
+        self._recurring_ids: Final[set[str]] = set()
         has_codes = any(regions.is_code(name) for event in events for name in _categories(event))
         self._labels: Final[set[str]] = set()
         self.places: Final = list(map(_places, events))
@@ -209,13 +211,13 @@ class _Reader:
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
         """The titles of the events on which the market stays open, grouped by the reason."""
         self.midnights: Final[dict[int, str]] = {}
-        """By line, the title and first closed day of each event whose date depends on whether
-        midnight UTC stands for a day or an instant."""
+        """Line -> title and date of each event that starts at midnight UTC. That may mean a date or
+        an instant, and in the market's time zone the instant falls on the day before."""
         for event in events:
             key = _identity(event)
             self._latest[key] = max(self._latest[key], _revision(event))
             if "RRULE" in event:
-                self._series.add(key[0])
+                self._recurring_ids.add(key[0])
             if key[1] and not any(name == "RECURRENCE-ID" for name, _ in event.errors):
                 self._replaced[key[0]] += [value.dt for value in listed(event, "RECURRENCE-ID")]
 
@@ -229,6 +231,7 @@ class _Reader:
 
     def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
         """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
+        # The user's option ``closed`` overrides the filter and the classification.
         forced = _mentions(event, self._options.closed)
         if "CATEGORIES" in self._labels:
             places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
@@ -239,7 +242,7 @@ class _Reader:
         for name, problem in event.errors:
             if name in _TIMES and is_selected:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
-        uid, changed = key = _identity(event)
+        uid, instance = key = _identity(event)
         if any("RANGE" in value.params for value in listed(event, "RECURRENCE-ID")):
             raise WithRemedy("changes all later occurrences: end the rule, and start another")
         if uid and _revision(event) < self._latest[key]:
@@ -255,15 +258,15 @@ class _Reader:
             self.left_open[why][_title(event)] = None
             return
         recurs = "RRULE" in event
-        replaced = self._replaced[uid] if not changed and (recurs or "RDATE" in event) else ()
+        replaced = self._replaced[uid] if not instance and (recurs or "RDATE" in event) else ()
         closed_days = (
-            self._recurring if recurs or (changed and uid in self._series) else self._single
+            self._recurring if recurs or (instance and uid in self._recurring_ids) else self._single
         )
         before = len(closed_days)
         timing = Timing(event, zones)
         for start, end, has_two_dates in timing.periods(replaced):
             days = _covered(start, end, line, partly=forced)
-            # An event that covers a day's business hours closes that day under both readings.
+            # Warn of midnight UTC only where it matters: not if the event covers business hours.
             if has_two_dates and (forced or start == end):
                 self.midnights.setdefault(line, f"{quoted(_title(event))} on {start.date()}")
             if days:
@@ -286,14 +289,15 @@ class _Reader:
             self._selected.append(places)
 
     def check_properties(self) -> None:
-        """Report the properties that may limit holidays to some regions or kinds of event."""
+        """Check the user's ``where``, and ask about any other property whose values differ between
+        holidays, since it may limit them to some regions."""
         options, unused = self._options, {}
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
         titles = len(self.closing)
         for name in dict.fromkeys([*chosen, *self._properties()]):
             cells = [self._cell(places, name) for places in self._selected]
             is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
-            # Text that differs for most holidays only describes them, and so can't be a kind.
+            # Free text that differs for most holidays is a description, and not a kind of event.
             max_values = min(titles - 1, max(_FEW_VALUES, titles // 2)) if is_text else len(cells)
             if name in chosen:
                 cells += [self._cell(places, name) for places in self._unselected]
@@ -306,8 +310,8 @@ class _Reader:
         question(unused, options, (), remark)
 
     def _properties(self) -> list[str]:
-        """The holidays' properties that aren't ignored. If there are too many to ask about, a
-        warning names the rarest instead."""
+        """Return the names of the holidays' properties that the user hasn't ignored. If they exceed
+        ``MAX_PROPERTIES``, the rarest are dropped with a warning."""
         uses = Counter(name for places in self._selected for name in places)
         names = [name for name in uses if not self._options.ignores(name)]
         cutoff = max(sorted(uses[name] for name in names)[:-MAX_PROPERTIES], default=0)
@@ -349,8 +353,8 @@ def _places(event: Any) -> dict[str, str]:
 
 
 def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str]:
-    """The properties that may state an event's kind. If the file ``has_codes`` of regions in its
-    categories, the remaining categories have a name of their own."""
+    """Return the properties that may state an event's kind. If the file's categories include region
+    codes (``has_codes``), the other categories are filed under "OTHER CATEGORIES"."""
     others = {*event} - {*_TIMES, *_BOOKKEEPING, *places}
     labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
     kinds = ",".join(name for name in _categories(event) if not regions.is_code(name))

@@ -18,9 +18,10 @@ import msgspec
 from scenarios.errors import WithRemedy
 
 DEEPEST_HEADER: Final = 60
-"""The number of leading rows searched for a header, which a sheet may have beyond its limit."""
+"""The number of leading rows that are searched for a table's header. A sheet may exceed the limit
+on rows by this many."""
 ALONE: Final = "save the table in a file of its own"
-"""The remedy that ends each message about a workbook that is too large."""
+"""The advice that ends each error message about a workbook that is too large."""
 ERROR: Final = "#VALUE!"
 """Stands for an error whose kind is not recorded."""
 UNCALCULATED: Final = "#UNCALCULATED!"
@@ -30,13 +31,15 @@ DIVISION: Final = re.compile(r"[0#?](,+)(?![0#?,])")
 CURRENCY_SIGNS: Final = "$¢-¥\u058f\u060b\u09f3\u0e3f\u17db\u20a0-\u20c0"
 """The signs of currencies, as the content of a character class."""
 _UNKNOWN_DIVISION: Final = "0" + "," * 9
-"""Stands for a format that divides by an unknown factor. Its divisor equals no real scale (such as
-millions), so the user is asked if the table states one."""
+"""A number format that stands in for "divides by an unknown factor". Its divisor matches no real
+scale, such as millions. So if the table states a scale, the two disagree and the user is asked."""
 
 _REFERENCE: Final = re.compile(r"([A-Za-z]+)([0-9]+)")
 _LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]')
+"""Matches the literal text in a number format: quoted, escaped, or a currency in brackets."""
 _SHOWN: Final = re.compile(r'([^\d"]*?)(?:(0\d+)|[.,]?\d(?:.*\d)?)([^\d"]*)')
-"""Matches the text of an OpenDocument cell before and after its number, and padded digits."""
+"""Splits a cell's displayed text, such as "Rs 007 m", into three groups: the text before the
+number, the number if it has leading zeros, and the text after it."""
 _BUILT_IN: Final = {**{str(n): "d" for n in (*range(14, 23), 45, 47)}, "46": "[h]"}
 """The built-in number formats of dates and times (ECMA-376, 18.8.30)."""
 
@@ -52,8 +55,8 @@ class Limits(NamedTuple):
 
 
 class Marks(msgspec.Struct):
-    """What the scan found in one sheet: its size, and its special cells by (row, column), from
-    1."""
+    """The scan's findings for one sheet: its size, and its errors, formats, merged and hidden
+    cells. Cells are keyed by (row, column), both counted from 1."""
 
     name: str
     limits: Limits
@@ -70,7 +73,8 @@ class Marks(msgspec.Struct):
     """Whether the workbook hides the whole sheet."""
 
     def reach(self, row: int, column: int) -> None:
-        """Grow the sheet's size to include a cell. Raises ``WithRemedy`` if it is too large."""
+        """Grow the sheet's size to include a cell. If it exceeds the limits, raise ``WithRemedy``,
+        an error whose message tells the user what to do."""
         self.height, self.width = max(self.height, row), max(self.width, column)
         rows, columns, cells, *_ = self.limits
         area = (self.height - 1) * self.width  # without the header
@@ -96,7 +100,12 @@ class Scanner:
     def __init__(self, limits: Limits) -> None:
         self.sheets: Final[dict[str, Marks]] = {}
         self._limits: Final = limits
-        self._elements = self._listed = self._row = self._rows = self._column = 0
+        self._elements = 0
+        """The number of XML elements so far, in all parts."""
+        self._sheet_count = 0
+        self._row = self._column = 0
+        self._row_repeats = 0
+        """The number of identical rows for which the current OpenDocument row element stands."""
         self._marks = Marks("", limits)
         self._codes: Final = dict(_BUILT_IN)
         """Id of a number format -> its code."""
@@ -104,6 +113,7 @@ class Scanner:
         """Index of a cell style -> the code of its number format."""
         self._indents: dict[str, int] = {}
         self._cell: dict[str, str] = {}
+        """The XML attributes of the current cell."""
         self._value: list[str] | None = None
         """The pieces of the current cell's text; None outside of a value."""
         self._placeholders = {""}
@@ -112,17 +122,18 @@ class Scanner:
         """Whether the current OpenDocument row is hidden. Only rows with values are recorded, since
         one element may stand for a million empty rows."""
         self._division = ""
-        """``_UNKNOWN_DIVISION`` if any OpenDocument style divides; styles aren't traced to
-        cells."""
-        self._numbers: list[tuple[int, int]] = []
-        """The (row, column) of each repeat of the current OpenDocument cell, if it is a number."""
+        """``_UNKNOWN_DIVISION`` if any OpenDocument style divides its numbers. The scan doesn't
+        track which cells use that style, so it assumes that any may."""
+        self._number_cells: list[tuple[int, int]] = []
+        """The positions that the current OpenDocument cell element fills, if it holds a number. One
+        element can stand for many identical cells."""
 
     def scan(self, name: str, file: IO[bytes]) -> None:
         """Scan the part with the sheet ``name``. Raises ``ValueError`` if it is damaged."""
         from xml.parsers import expat
 
         self._begin(name)
-        self._listed = 0
+        self._sheet_count = 0
         parser = expat.ParserCreate()
         parser.StartElementHandler, parser.EndElementHandler = self._start, self._end
         parser.CharacterDataHandler = self._text
@@ -138,8 +149,9 @@ class Scanner:
         while at < len(data):
             kind, at = _varint(data, at)
             size, at = _varint(data, at)
-            # The first three numbers of a record, counted from 1. ``index`` is a row's or a cell's
-            # position; a merged range has its top row, bottom row and left column.
+            # Read the record's first three integers, and make them count from 1. For a row or a
+            # cell, ``index`` is its position. For a merged range, they are its top row, bottom row
+            # and left column.
             index, second, third = (
                 n + 1 for n in struct.unpack("<3I", data[at : at + 12].ljust(12))
             )
@@ -162,22 +174,24 @@ class Scanner:
         self._row = self._column = 0
 
     def _start(self, tag: str, attributes: dict[str, str]) -> None:
+        """Handle an XML start tag: enforce the limits, and record what the element says."""
         self._elements += 1
         max_elements = max(4 * self._limits.cells, 100_000)
         if self._elements + int(attributes.get("uniqueCount", 0)) > max_elements:
             raise WithRemedy(f"the file has more than {max_elements:,} cells and labels; {ALONE}")
         name = tag.rpartition(":")[2]
-        self._listed += name == "sheet" or tag == "table:table"
-        if self._listed > self._limits.sheets:
+        if name == "sheet" or tag == "table:table":
+            self._sheet_count += 1
+        if self._sheet_count > self._limits.sheets:
             raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
         if tag.startswith("table:"):
             self._start_open_document(name, attributes)
-        elif tag == "text:p" and self._numbers:
+        elif tag == "text:p" and self._number_cells:
             self._value = []
         # In xlsx, <c> is a cell, with its value in <v>, inline text in <is> or formula in <f>.
         elif name == "c":
             self._cell = attributes
-            self._row, self._column = _place(attributes.get("r", ""), self._row, self._column + 1)
+            self._row, self._column = _cell_at(attributes.get("r", ""), self._row, self._column + 1)
             if indent := self._indents.get(attributes.get("s", "0")):
                 self._marks.indents[self._row, self._column] = indent
         elif name == "alignment" and attributes.get("indent", "").isdecimal():
@@ -185,7 +199,7 @@ class Scanner:
         elif name in ("v", "is", "f") and self._row:
             self._marks.reach(self._row, self._column)
             self._value = [] if name == "v" else None
-            if name == "f":  # until its value follows
+            if name == "f":  # A formula counts as uncalculated until ``_end`` sees its value.
                 self._marks.errors[self._row, self._column] = UNCALCULATED
         elif name == "calcPr" and attributes.get("fullCalcOnLoad") in ("1", "true"):
             self._placeholders.add("0")  # the writer left the calculation to a spreadsheet program
@@ -197,8 +211,8 @@ class Scanner:
                 self._marks.hidden_rows.add(self._row)
         elif name == "mergeCell":
             first, _, last = attributes.get("ref", "").partition(":")
-            top, left = _place(first, 0, 0)
-            self._marks.merged.setdefault(top, []).append((left, _place(last, 0, 0)[0]))
+            top, left = _cell_at(first, 0, 0)
+            self._marks.merged.setdefault(top, []).append((left, _cell_at(last, 0, 0)[0]))
         elif name == "numFmt":
             self._codes.setdefault(attributes.get("numFmtId", ""), attributes.get("formatCode", ""))
         elif name == "cellXfs":
@@ -213,28 +227,31 @@ class Scanner:
             self._value.append(text)
 
     def _end(self, tag: str) -> None:
+        """Handle an XML end tag; at the end of an xlsx value, record its error or format."""
         if tag.endswith("cellXfs"):  # later alignments belong to conditional formats
             self._indents.setdefault(str(len(self._styles) - 1), 0)
         if tag.endswith("sheetData"):
-            self._row = 0  # formulas of validations and charts are no cells
-        if self._numbers and tag == "table:table-cell":
+            self._row = 0  # Later formulas belong to validations and charts, and not to cells.
+        if self._number_cells and tag == "table:table-cell":
             self._end_open_document()
-        if self._value is None or self._numbers:
+        if self._value is None or self._number_cells:
             return
         value, self._value = "".join(self._value), None
-        place, kind = (self._row, self._column), self._cell.get("t", "n")
+        # The attribute "t" is the cell's type ("n" for a number, "e" for an error), and "s" its
+        # style.
+        position, kind = (self._row, self._column), self._cell.get("t", "n")
         if value not in self._placeholders or kind != "n":
-            self._marks.errors.pop(place, None)
+            self._marks.errors.pop(position, None)
         if kind == "e":
-            self._marks.errors[place] = value or ERROR
+            self._marks.errors[position] = value or ERROR
         elif kind == "n" and value and (code := self._styles.get(self._cell.get("s", ""))):
-            self._marks.set_format(*place, code)
+            self._marks.set_format(*position, code)
             if not 0 <= float(value) < 10**9:
                 self._check_date(float(value), _LITERAL.sub("", code).lower())
 
     def _check_date(self, value: float, code: str) -> None:
-        """If the format ``code`` shows a date or duration, mark the out-of-range value as an error,
-        or raise ``WithRemedy`` if it is huge."""
+        """Handle a value that is out of range for a date. If its format ``code`` shows it as a date
+        or duration, mark the cell as an error, or raise ``WithRemedy`` if the value is huge."""
         is_duration = re.search(r"\[[hms]+\]", code)
         if is_duration or (value < 0 and re.search(r"[dmyhs](?![^\[]*\])", code)):
             if abs(value) >= 10**9:
@@ -246,8 +263,8 @@ class Scanner:
         if name == "table":
             self._begin(attributes.get("table:name", ""))
         elif name == "table-row":
-            self._rows = int(attributes.get("table:number-rows-repeated", 1))
-            self._row, self._column = self._row + self._rows, 0
+            self._row_repeats = int(attributes.get("table:number-rows-repeated", 1))
+            self._row, self._column = self._row + self._row_repeats, 0
             self._is_row_hidden = attributes.get("table:visibility") in ("collapse", "filter")
         elif name in ("table-cell", "covered-table-cell"):
             left, marks = self._column + 1, self._marks
@@ -255,17 +272,17 @@ class Scanner:
             if "office:value-type" not in attributes and "table:formula" not in attributes:
                 return
             marks.reach(self._row, self._column)
-            rows = range(self._row - self._rows + 1, self._row + 1)
+            rows = range(self._row - self._row_repeats + 1, self._row + 1)
             if self._is_row_hidden:
                 marks.hidden_rows.update(rows)
-            for place in product(rows, range(left, self._column + 1)):
+            for position in product(rows, range(left, self._column + 1)):
                 if attributes.get("calcext:value-type") == "error":
-                    marks.errors[place] = ERROR
+                    marks.errors[position] = ERROR
                 elif currency := attributes.get("office:currency"):
-                    marks.set_format(*place, f"[${currency}]{self._division}")
+                    marks.set_format(*position, f"[${currency}]{self._division}")
                 elif "office:value" in attributes and name == "table-cell":
                     self._cell = attributes
-                    self._numbers.append(place)
+                    self._number_cells.append(position)
             if spanned := int(attributes.get("table:number-rows-spanned", 1)) - 1:
                 marks.merged.setdefault(self._row, []).append((left, self._row + spanned))
 
@@ -276,13 +293,15 @@ class Scanner:
             digits = code or "0" * len(shown[2] or "0")
             code = f'"{shown[1]}"{digits}"{shown[3]}"'.replace('""', "")
             if float(self._cell["office:value"]) < 0:
+                # The minus sign, brackets or "CR"/"DR" belong only in the format's part for
+                # negatives.
                 code = re.sub(r"[-\u2212()]|\b[CD][Rr]\b", "", code) + f";{code}"
-        for place in self._numbers:
-            self._marks.set_format(*place, code)
-        self._numbers, self._value = [], None
+        for position in self._number_cells:
+            self._marks.set_format(*position, code)
+        self._number_cells, self._value = [], None
 
 
-def _place(reference: str, row: int, column: int) -> tuple[int, int]:
+def _cell_at(reference: str, row: int, column: int) -> tuple[int, int]:
     """Parse a cell reference such as B7 into (row, column); the arguments are the defaults."""
     if match := _REFERENCE.fullmatch(reference):
         row, column = int(match[2]), 0

@@ -1,7 +1,8 @@
 """Refuses a file of opening balances that has holdings of a metal, such as gold.
 
-A vault must attest metal before tokens are minted for it, so no account can start with any. The
-refusal comes before all questions about the file, which the user would otherwise answer in vain.
+A vault must attest metal before tokens are minted for it, so no account can start with any. This
+refusal takes precedence over other errors in the file: the user would fix those in vain.
+``options.metals`` are the ids of the scenario's metals, and ``where`` is the user's row filter.
 """
 
 from __future__ import annotations
@@ -20,15 +21,15 @@ from scenarios.files.quantities.weight_units import header_unit, is_weight
 def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
     """Wraps the reading of a balances file, and raises ``FileError`` if the file holds metal.
 
-    If the reading fails, the columns are unknown. Any mention of a metal or a weight then counts,
-    and the refusal replaces the original error.
+    If the reading itself fails, it is unknown which column holds the asset. A metal or a weight
+    anywhere in the file is then enough, and the refusal replaces the original error.
     """
     try:
         yield
     except FileError as error:
-        # An option may already be meant to leave the metal out.
-        is_selected = options.where and not options.metals.intersection(options.where.values())
-        may_have_metal = options.metals and not is_selected and error.remedy is not Remedy.OPTION
+        # Keep the original error if a filter may exclude the metal, or if an option is wrong.
+        is_filtered = options.where and not options.metals.intersection(options.where.values())
+        may_have_metal = options.metals and not is_filtered and error.remedy is not Remedy.OPTION
         if may_have_metal and (mention := next(_mentions(sheets, options), None)):
             raise _refusal(*mention) from None
         raise
@@ -39,12 +40,13 @@ def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
 
 
 def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]]:
-    """Yield the series and line of each cell that names a metal or a weight."""
+    """Yield (metal's id, line) for each cell that names a metal or a weight. Line 0 stands for the
+    file's default asset."""
     directory = options.directory
     if (default := directory.security(options.defaults.get("asset", ""))) in options.metals:
         yield str(default), 0
     skipped = SkippedLines(options)
-    # A text file has a sheet for each possible separator; the right one splits it most.
+    # A text file was parsed once for each possible separator. The right one gives the most cells.
     if sheets and sheets[0].separator:
         sheets = [max(sheets, key=lambda sheet: sum(len(row.cells) for row in sheet.rows))]
     for sheet in sheets:
@@ -53,11 +55,13 @@ def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]
             for index, text in enumerate(map(str, row.cells)):
                 if options.ignores(text):
                     ignored.add(index)
+                # Skip ignored columns, empty cells and the names of known parties.
                 if index in ignored or not text or directory.knows(text):
                     continue
                 name = options.names.get(text, text)
                 named = [directory.security(name) or ""]
-                # Only titles and amounts are searched, since a holder may be "GOLD FUND LTD".
+                # Search inside the text only in titles and amounts: a holder may be "GOLD FUND
+                # LTD".
                 if text == row.text or text[0].isdigit():
                     named = series_in(name, directory)
                 yield from ((series, row.line) for series in named if series in options.metals)

@@ -1,13 +1,15 @@
 """Reads the weights and prices of metal from a data file: a log of trades, or a script of steps.
 
-The ledger counts in thousandths of a fine ounce. A unit comes from the row (its cell or a unit
-column), or else from the column (the option ``units`` or the header). Two units at the same level
-must agree.
+The ledger counts metal in thousandths of a fine troy ounce, so other units are converted. The unit
+is taken from the row (the cell itself, or a unit column), or else from the column (the user's
+option ``units``, or the header). If a row or a column states two units, they must agree. A *scale*
+is a multiplier such as "thousand". If a unit is unclear, ``OptionNeeded`` tells the user what to
+set.
 
-A commodity with another unit, such as oil in barrels, is read by the same code. For it, "metal"
-means that commodity and "ounces" means that unit.
+Other commodities, such as oil in barrels, are read by the same code. For them, read "metal" as that
+commodity, and "ounces" as its own unit. A *series* is one security or commodity on the ledger.
 
-A log with both securities and metal needs both units, separated by a comma:
+A *mixed* log has both securities and metal, and needs both units, separated by a comma:
 
     units = { quantity = "million, kg", price = "clean per 100, per g" }
 """
@@ -63,22 +65,22 @@ def names_unit(text: str, options: Reading) -> bool:
 
 
 def _split_option(text: str, options: Reading) -> tuple[str, str]:
-    """As ``split_option``, but also for "clean per 100, per barrel"."""
+    """Split a value of the option ``units`` into its parts for securities and for metal."""
     if not options.has_stated_units:
         return split_option(text)
     return split_option(text, lambda part: as_ounces(part)[0])
 
 
 def without_weights(table: Table, options: Reading) -> tuple[Table, Reading]:
-    """A log's table and options with only the units that apply to cash and securities."""
+    """Return a log's table and options without units of weight, for reading its other rows."""
     if not options.metals:
         return table, options
     given = dict(options.units)
     units = dict(table.units)
     for key in _MIXED:
-        if rest := _split_option(given.pop(key, ""), options)[0]:
-            given[key] = rest
-            units[key] = words(rest)
+        if of_securities := _split_option(given.pop(key, ""), options)[0]:
+            given[key] = of_securities
+            units[key] = words(of_securities)
         elif key in options.units and not weight_unit(table.own_units.get(key, "")).ounces:
             units[key] = table.own_units.get(key, "")
         elif key in options.units or weight_words(options) & set(units.get(key, "").split()):
@@ -87,14 +89,15 @@ def without_weights(table: Table, options: Reading) -> tuple[Table, Reading]:
 
 
 def for_securities(record: Record) -> Record:
-    """A record without the "nominal" by which a mixed log's unit column marks securities."""
+    """Return the row without its unit cell, if that only says "nominal" or the like. A mixed log
+    marks its rows of securities that way."""
     if "unit" not in record.cells or words(record.cells["unit"].text) not in FACE_VALUE:
         return record
     return _without_unit(record)
 
 
 def for_cash(record: Record, options: Reading) -> Record:
-    """A record without a unit of weight in its unit column, which otherwise scales the cash."""
+    """Return the row without its unit cell, if that is a weight and so doesn't apply to cash."""
     if "unit" not in record.cells or not names_unit(record.cells["unit"].text, options):
         return record
     return _without_unit(record)
@@ -115,10 +118,10 @@ class Weights:
         self.has_read_prices = False
         self._series = ""
         self._series_unit = ""
-        """The unit that the current row's series states; empty if it counts ounces."""
+        """The unit of the current row's commodity, such as "barrels"; empty for ounces."""
 
     def quantity(self, record: Record, series: str) -> tuple[str, Fraction]:
-        """A row's quantity as a scenario amount, and in ounces before any rounding."""
+        """Return a row's quantity twice: as a scenario would write it, and in exact ounces."""
         if weighed := self.weighed(record, series):
             return weighed
         self._doubt_ounces(record.cells[self._key])
@@ -126,14 +129,14 @@ class Weights:
         return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
 
     def weighed(self, record: Record, series: str) -> tuple[str, Fraction] | None:
-        """A row's ``quantity`` if the file or an option names a unit of weight; otherwise None."""
+        """Like ``quantity``, but return None unless the file or an option names a unit of
+        weight."""
         cell = record.cells[self._key]
         options = self._options
-        counted = raw_commodity_unit(options.directory.series[series])
-        self._series, self._series_unit = (
-            series,
-            "" if counted in (OUNCES, PLAIN_UNITS) else counted,
-        )
+        ledger_unit = raw_commodity_unit(options.directory.series[series])
+        self._series = series
+        self._series_unit = "" if ledger_unit in (OUNCES, PLAIN_UNITS) else ledger_unit
+        # ``beside`` is the cell's text around the number, such as "kg".
         number, beside = self._table.figure(cell)
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         if unit is None:
@@ -142,13 +145,13 @@ class Weights:
         if options.negative:
             number = abs(number)
         ounces = Fraction(number) * unit.multiple * unit.ounces / 10**options.implied_decimals
-        if counted == OUNCES:
+        if ledger_unit == OUNCES:
             options.summary.note(f"weights are in {_shown(unit)} of fine metal")
-        elif counted == PLAIN_UNITS:
+        elif ledger_unit == PLAIN_UNITS:
             basis = f"a unit of {series} is a troy ounce"
             options.summary.note(f"weights are in {_shown(unit)}; {basis}")
         minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
-        options.summary.currencies[series] = counted
+        options.summary.currencies[series] = ledger_unit
         return self._add_to_totals(Amount(minor, series)), ounces
 
     def cost(self, record: Record, ounces: Fraction, series: str, code: str) -> str:
@@ -161,7 +164,7 @@ class Weights:
         if not in_cell.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
-        unit = next((place for place in (in_cell, given, header) if place.ounces), None)
+        unit = next((part for part in (in_cell, given, header) if part.ounces), None)
         if unit is None and self._table.units.get("price", "").endswith("per unit"):
             unit = self._row_unit(record, self._table.figure(record.cells[self._key])[1])
         if unit is None and self._series_unit and given.is_clear and header.is_clear:
@@ -171,10 +174,8 @@ class Weights:
         if unit is None or not unit.is_clear:
             raise self._question("price", f"the price of {series} needs a unit of weight", cell)
         assert unit.ounces
-        # Numbers multiply the weight and scales the money, as in "EUR thousand per 10 kg".
-        scale = next(
-            (place.scale for place in (in_cell, given, header) if place.scale is not None), 1
-        )
+        # In "EUR thousand per 10 kg", the scale multiplies the money, and the number the weight.
+        scale = next((part.scale for part in (in_cell, given, header) if part.scale is not None), 1)
         currency = self._currency((in_cell, given, header), cell, code, options.currencies[series])
         cash = Fraction(price) * ounces / (unit.ounces * unit.factor)
         if scale != MINOR:
@@ -216,25 +217,28 @@ class Weights:
         return min(options.directory.series, key=rank, default="SERIES")
 
     def check_security(self, record: Record) -> None:
-        """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
+        """Raise if a row of securities has only a scaled unit for metal, such as "million g". It is
+        unclear whether "million" is meant for the securities too."""
         rest, of_metal = self._stated(self._key)
         if not rest and weight_unit(of_metal).multiple != 1:
             cause = "the log has securities too, but units.quantity is only that of metal"
             raise self._question(self._key, cause, record.cells[self._key])
 
     def for_securities(self, key: str, unit: str) -> dict[str, str]:
-        """The option ``units`` that gives securities a ``unit``, and keeps that of the metal."""
+        """Return a value for the option ``units`` that sets ``unit`` for securities, and keeps the
+        user's unit for metal."""
         of_metal = self._stated(key)[1].strip()
         return {key: f"{unit}, {of_metal}" if of_metal else unit}
 
     def doubt_price(self, cause: str) -> None:
-        """Question the column's unit of the current row's price, unless an option states it."""
+        """Ask the user to state the unit of the metal's prices, unless an option already does."""
         if not self._stated("price")[1]:
             question = f"for {self._series_unit or 'ounces'}"
             self._options.doubt(cause, question, units=self._for_metal("price"))
 
     def _for_metal(self, key: str) -> dict[str, str]:
-        """The option ``units`` with the current series' unit, and the stated one of securities."""
+        """Return the option ``units`` to suggest: the current commodity's own unit, after any unit
+        that the user has stated for securities."""
         unit = _EXAMPLES[key].replace("oz", self._series_unit.removesuffix("s") or "oz")
         rest = self._stated(key)[0].strip()
         return {key: f"{rest}, {unit}" if rest and self._has_securities(key) else unit}
@@ -244,7 +248,7 @@ class Weights:
         return key in _MIXED and bool(self._options.directory.series.keys() - self._options.metals)
 
     def _stated(self, key: str) -> tuple[str, str]:
-        """The parts of an entry of ``units`` for securities, and for metal."""
+        """Return (unit for securities, unit for metal) as the option ``units`` states them."""
         return _split_option(self._options.units.get(key, ""), self._options)
 
     def _parsed(self, text: str, parse: Callable[[str], WeightUnit] = weight_unit) -> WeightUnit:
@@ -265,7 +269,8 @@ class Weights:
         return unit.is_clear and unit.ounces is not None
 
     def _may_convert(self, record: Record) -> bool:
-        """Whether a row's quantity has another unit than its series, so a bare price is unclear."""
+        """Whether a row's quantity is not in its commodity's own unit. A price without a unit could
+        then be per either of the two."""
         beside = self._table.figure(record.cells[self._key])[1]
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         return unit is not None and unit.ounces != 1
@@ -277,10 +282,11 @@ class Weights:
         return f"{Decimal(size.numerator) / size.denominator:,.6g} {self._series_unit}"
 
     def _currency(
-        self, places: tuple[WeightUnit, ...], cell: CellEntry, code: str, usual: str
+        self, units: tuple[WeightUnit, ...], cell: CellEntry, code: str, usual: str
     ) -> str:
-        """The currency of a price: the row's ``code``, or the first that is stated elsewhere."""
-        named = next((place.currency for place in places if place.currency), ())
+        """Return a price's currency: the row's ``code``, else one that ``units`` or the table's
+        title name, else the ``usual`` one."""
+        named = next((unit.currency for unit in units if unit.currency), ())
         if code and named and code not in named:
             text = f"the price is in {named[0]}, but its row's currency is {code}"
             raise FileError(text, cell.line, cell.column)
@@ -307,7 +313,7 @@ class Weights:
         if not self._is_one_unit(text):
             message = f"{quoted(text)} is not one unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
-        if any(place.multiple != 1 for place in self._column_units(self._key, cell)):
+        if any(stated_unit.multiple != 1 for stated_unit in self._column_units(self._key, cell)):
             self._options.summary.warn("weights with their own unit don't take the column's scale")
         return unit
 
@@ -338,7 +344,7 @@ class Weights:
                 return None
             if not (header.is_clear and given.is_clear) or MINOR in (header.scale, given.scale):
                 if header.ounces == 1:
-                    return None  # the default, whose scale is read as for money
+                    return None  # Ounces are the default; the caller reads the scale as for money.
                 name = quoted(self._table.headers[self._key])
                 raise self._question(self._key, f"the unit of {name} is unclear", cell)
         in_row = self._parsed(beside)
@@ -358,7 +364,8 @@ class Weights:
         return replace(given, ounces=given.ounces or header.ounces, scale=scale)
 
     def _title_scale(self, cell: CellEntry) -> int | None:
-        """The scale that titles give to weights. One with a currency is that of the cash."""
+        """Return the scale that the titles above the table give to weights. If they also name a
+        currency, the scale is meant for cash, and None is returned."""
         in_titles = titles(self._table.remarks)
         if in_titles.scales and in_titles.currencies:
             return None
@@ -367,7 +374,8 @@ class Weights:
         return title_scale(self._table, self._key, self._options)
 
     def _doubt_ounces(self, cell: CellEntry) -> None:
-        """Question the default unit, under every schema if a title mentions another."""
+        """Warn or raise because a weight has no unit, and would be taken for ounces. If a title
+        mentions another unit, that is always an error."""
         for row in self._table.remarks:
             if self._parsed(row.text).ounces not in (None, 1):
                 raise self._question(self._key, f"{quoted(row.text)} may give the unit", cell)
@@ -377,11 +385,13 @@ class Weights:
             raise self._question(self._key, "the unit in the header is unclear", cell)
 
     def _doubt(self, cause: str, cell: CellEntry) -> None:
+        """Report an unclear unit: as an error, but only as a warning for old scenario formats."""
         if self._options.has_strict_weights:
             raise self._question(self._key, cause, cell)
         self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
 
     def _question(self, key: str, cause: str, cell: CellEntry) -> OptionNeeded:
+        """Return the error that asks the user to set the option ``units`` for the field ``key``."""
         if self._series_unit:
             text = f"{cause}; for {self._series_unit}"
             return OptionNeeded(text, cell.line, cell.column, units=self._for_metal(key))

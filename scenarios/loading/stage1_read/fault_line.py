@@ -58,12 +58,13 @@ _SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 """Matches a quoted string, or a separator within a field together with the spaces around it. A
 comma before the next ``key=`` is not such a separator."""
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
+"""Alternative spellings of field names."""
 
 
 def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     """Read a fault for a loaded scenario; by default it begins at ``now_us``.
 
-    It may make more than f validators Byzantine. Raises ``ScenarioErrors``.
+    Unlike a file, a line may make more than f validators Byzantine. Raises ``ScenarioErrors``.
     """
     validators = [validator.id for validator in scenario.validators]
     table = fault_table(text, f"{now_us}us", validators)
@@ -75,7 +76,8 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
 
 
 def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault:
-    """Read a raw table as the loader reads those of ``scenario``. Raises ``ScenarioErrors``."""
+    """Convert a raw table to a fault of ``scenario``, as the loader would. ``plain`` translates the
+    scenario's notation for values. Raises ``ScenarioErrors``."""
     table = NodeNames.of(scenario, occupied_cities(scenario)).in_fault(table)
     converter = Converter({Fault: FAULTS}, plain)
     fault = converter.struct(Fault, table, table["kind"])
@@ -138,7 +140,8 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
         remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
         raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
     add_default_targets(table, validators)
-    if "when" not in table and kind != "stage":  # a stage follows the previous one
+    # A fault of the kind "stage" needs no time, since it begins when the previous stage ends.
+    if "when" not in table and kind != "stage":
         table.setdefault("at", default_at)
     return table
 
@@ -157,8 +160,8 @@ def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
 
 
 def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
-    """The text of each field. Nodes, groups and a behaviour may be given without their key.
-    A further word without a key adds nodes, or a group."""
+    """Return the text of each field by its name. Nodes, groups and a behaviour may be given without
+    ``key=``: ``crash v1 v2`` means ``crash node=v1,v2``."""
     fields: dict[str, str] = {}
     remaining = iter(words)
     for word in remaining:
@@ -203,7 +206,7 @@ def _value(key: str, text: str, depth: int) -> Any:
         separators = "/|" if depth > 1 and not is_array else ", "
         items = split_line(text[1:-1] if is_array else text, separators)
         return [_value(key, item, depth - 1) for item in items]
-    if key in SELECTING:  # a node with such an id needs quotes
+    if key in SELECTING:  # The field selects nodes; a bare number means that many random ones.
         return f"random:{text}" if text.isdigit() else KEYWORDS.get(text, value)
     return value
 

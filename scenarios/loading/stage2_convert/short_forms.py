@@ -1,10 +1,12 @@
-"""Expands the short forms that a hand-written scenario may use.
+"""Rewrites the short forms of a hand-written scenario file into the long forms that a run uses.
 
-Top-level ``steps`` become workloads: one for the *verbs* (actions such as ``pay``), and a *script*
-for plain transactions. A party's ``balance`` becomes an account, and a *series* (one issue of a
-bond or commodity) gets default terms.
+- A top-level list of ``steps`` is split into two workloads. Its *verbs* (high-level actions such as
+  ``pay``) go into a ``verbs`` workload, and its plain transactions into a ``script`` workload.
+- A ``balance`` on a party becomes a cash account of that party.
+- A *series* (one issue of a bond or commodity) gets defaults for the terms that it omits.
 
-A loaded scenario has only the long forms. Errors are traced back to what the file contains.
+A *path* names a value in the document, as ``workload[2].steps[0]`` does. Rewriting changes paths,
+so the original ones are remembered, and errors point to what the user wrote.
 """
 
 from __future__ import annotations
@@ -55,20 +57,27 @@ class ShortForms:
 
     def __init__(self, document: Raw) -> None:
         self._document: Final = document
-        self._written: Final[dict[str, str]] = {}
+        """The parsed TOML file, which is changed in place."""
+        self._file_paths: Final[dict[str, str]] = {}
+        """The present path of each moved entry -> its path in the user's file."""
         self._has_verbs = False
         self.days_implied_by = ""
-        """If verbs have added a ``days`` workload, the first verb's path in the file."""
+        """The path of the first verb, if a workload that opens business days was added for the
+        verbs."""
         self.errors: Final[list[ScenarioError]] = []
 
     def written_path(self, path: str) -> str:
-        """The path in the file of the value that is now at ``path``; also in a warning."""
-        written = _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
+        """Translate a path of the rewritten document to the path in the user's file. ``path`` may
+        also be the text of a warning that contains a path."""
+        written = _ENTRY.sub(lambda entry: self._file_paths.get(entry[0], entry[0]), path, count=1)
         return type(path)(written)  # A warning keeps its class.
 
     def move_steps(self) -> None:
-        """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.
-        New workloads come last, so that the others keep their random numbers."""
+        """Move all verbs into one new workload, and the other top-level ``steps`` into a new
+        script.
+
+        The new workloads are appended, so that the others keep their indexes and random numbers.
+        """
         document = self._document
         if not isinstance(document.get("workload", []), list):
             return
@@ -76,11 +85,11 @@ class ShortForms:
         for path, script in placed_tables(document, "workload"):
             if script.get("kind") == "script" and any(map(_has_verb, tables(script, "steps"))):
                 rest = self._split(script["steps"], f"{path}.steps", verbs, _has_verb)
-                script["steps"] = self._moved(rest, path)
+                script["steps"] = self._record_move(rest, path)
         steps = document.pop("steps", [])
         if not isinstance(steps, list):
             self.errors.append(ScenarioError("steps", "expected an array of tables"))
-        elif rest := self._split(steps, "steps", verbs, _lacks_type):
+        elif rest := self._split(steps, "steps", verbs, _is_not_transaction):
             self._append({"kind": "script"}, rest)
         if verbs:
             self._has_verbs = True
@@ -90,7 +99,8 @@ class ShortForms:
                 self.days_implied_by = next(iter(verbs))
 
     def name_commodities(self) -> None:
-        """Take a commodity's ``metal`` from its id. Amounts need it, so this precedes them."""
+        """Default each commodity's ``metal`` to its id. Call this before amounts are parsed, which
+        needs that field."""
         known = RawGenesis(self._document).merged("series")
         for series in named_tables(self._document, "genesis", "series"):
             if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
@@ -99,37 +109,41 @@ class ShortForms:
     def _split(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
     ) -> Raw:
-        """Add the verbs among ``steps`` to ``verbs``, and return the others; both are by path."""
+        """Add the verbs among ``steps`` to ``verbs``, and return the other steps. Both dicts map a
+        step's path in the file to the step."""
         others = {}
         for index, step in enumerate(steps):
-            place = f"{path}[{index}]"
+            step_path = f"{path}[{index}]"
             if not is_verb(step):
-                others[place] = step
+                others[step_path] = step
                 continue
             if not _has_verb(step):
-                self.errors.append(ScenarioError(place, _missing_verb(step)))
+                self.errors.append(ScenarioError(step_path, _missing_verb(step)))
                 continue
-            verbs[place] = step
+            verbs[step_path] = step
             if "at" not in step and f"{path}[{index - 1}]" in others:
                 problem = "missing; a verb that follows a plain transaction needs a time"
-                self.errors.append(ScenarioError(f"{place}.at", problem))
+                self.errors.append(ScenarioError(f"{step_path}.at", problem))
         return others
 
-    def _moved(self, steps: Raw, workload: str) -> list[Any]:
+    def _record_move(self, steps: Raw, workload: str) -> list[Any]:
+        """Record that ``steps`` now belong to the workload at this path; return them as a list."""
         for index, path in enumerate(steps):
-            self._written[f"{workload}.steps[{index}]"] = path
+            self._file_paths[f"{workload}.steps[{index}]"] = path
         return list(steps.values())
 
     def _append(self, workload: Raw, steps: Raw) -> None:
+        """Append a workload with the given ``steps`` to the document."""
         workloads = self._document.setdefault("workload", [])
         path = f"workload[{len(workloads)}]"
-        self._written[path] = "steps"
+        self._file_paths[path] = "steps"
         if steps:
-            workload["steps"] = self._moved(steps, path)
+            workload["steps"] = self._record_move(steps, path)
         workloads.append(workload)
 
     def _lacks_days(self, verbs: Raw) -> bool:
-        """Whether a verb issues a series, but no workload opens the business day for that."""
+        """Whether a verb issues a series, which needs an open business day, and no workload opens
+        one."""
         if opens_days(self._document):
             return False
         series = RawGenesis(self._document).series_units()
@@ -147,7 +161,8 @@ class ShortForms:
                     verb.setdefault("origin", f"{name}, line {origin.line}")
 
     def complete_validators(self) -> None:
-        """Give each validator that the file names by its party that party's role, name and city."""
+        """Fill in the role, name and city of each validator that the file gives only as a party's
+        id, by copying them from that party."""
         parties = RawGenesis(self._document).merged("parties")
         for path, validator in placed_tables(self._document, "validators"):
             if not validator.pop(NAMED_BY_PARTY, False):
@@ -163,47 +178,56 @@ class ShortForms:
                     validator.setdefault(key, party[key])
 
     def with_long_genesis(self, scenario: Scenario, copies: Collection[str]) -> Scenario:
-        """Turn the parties' balances into accounts, and complete the terms of series. The series in
-        ``copies`` are left alone, since they belong to a repeated auction and copy its first
-        one."""
-        own = scenario.genesis
-        if not whole((own.parties, own.accounts, own.series)):
+        """Turn the parties' balances into accounts, and fill in the default terms of each series.
+
+        ``copies`` are the ids of series that a repeated auction generates. They get no defaults,
+        because they copy their terms from the auction's first series.
+        """
+        genesis = scenario.genesis
+        # ``whole`` is False if a part failed to convert; that error is reported elsewhere.
+        if not whole((genesis.parties, genesis.accounts, genesis.series)):
             return scenario
-        is_brief = self._has_verbs or any(party.balance is not None for party in own.parties)
-        if is_brief or scenario.meanings.holder_accounts:
+        is_short = self._has_verbs or any(party.balance is not None for party in genesis.parties)
+        # ``holder_accounts`` is true from version 6 of the file format. There, each ministry, bank,
+        # exchange and investor without an account gets one. Older files get that only with short
+        # forms.
+        if is_short or scenario.meanings.holder_accounts:
             scenario = self._with_accounts(scenario)
-        if not own.series:
+        if not genesis.series:
             return scenario
-        series = self._series(scenario, copies)
+        series = self._complete_series(scenario, copies)
         return replace(scenario, genesis=replace(scenario.genesis, series=series))
 
     def _with_accounts(self, scenario: Scenario) -> Scenario:
         """Give a cash account to each party that states a balance, or gets one by default.
 
         An exchange (role ``vasp``) that gets an account this way is also licensed by default.
+        ``market`` below is the file's genesis merged with the genesis files that it includes.
         """
-        own, market = scenario.genesis, merged(scenario)
+        local, market = scenario.genesis, merged(scenario)
         known = {party.id: party for party in market.parties}
         existing = {account.id for account in market.accounts}
-        listed = {account.id for account in own.accounts}
-        only_in_register: set[str] = set()
+        listed = {account.id for account in local.accounts}
+        only_in_balances: set[str] = set()
         if scenario.meanings.holder_accounts:
-            unprovided = holders_without_account(market)
-            # A register of balances must not cost an exchange the licence that it has without one.
-            unregistered = replace(scenario, genesis=replace(own, balances=()))
-            only_in_register = holders_without_account(merged(unregistered)) - unprovided
+            accountless = holders_without_account(market)
+            # An exchange whose only account comes from ``genesis.balances`` gets no default
+            # account, but should still get the default licence. Find such parties by leaving that
+            # list out.
+            no_balances = replace(scenario, genesis=replace(local, balances=()))
+            only_in_balances = holders_without_account(merged(no_balances)) - accountless
         else:
-            unprovided = older_schemas.holders_without_account(market)
-        accounts, parties = list(own.accounts), []
-        for path, stated in entries("genesis.parties", own.parties, PartySpec):
+            accountless = older_schemas.holders_without_account(market)
+        accounts, parties = list(local.accounts), []
+        for path, stated in entries("genesis.parties", local.parties, PartySpec):
             party, id_ = known[stated.id], account_id(stated.id, "cash")
             role = PARTY_ROLES.get(party.role or "")
             parties.append(replace(stated, balance=None))
             if stated.balance == "none":
                 continue
-            if role == "vasp" and party.licence is None and party.id in only_in_register:
+            if role == "vasp" and party.licence is None and party.id in only_in_balances:
                 parties[-1] = replace(parties[-1], licence="LICENSED")
-            if stated.balance is None and party.id not in unprovided:
+            if stated.balance is None and party.id not in accountless:
                 continue
             if id_ in listed:
                 problem = f"genesis.accounts lists {id_} too; state the balance there"
@@ -217,17 +241,17 @@ class ShortForms:
                 )
                 if role == "vasp" and party.licence is None:
                     parties[-1] = replace(parties[-1], licence="LICENSED")
-            self._written[f"genesis.accounts[{len(accounts)}]"] = path
+            self._file_paths[f"genesis.accounts[{len(accounts)}]"] = path
             accounts.append(account)
-        genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
+        genesis = replace(local, parties=tuple(parties), accounts=tuple(accounts))
         scenario = replace(scenario, genesis=genesis)
         if scenario.meanings.holder_accounts or not existing:
             return self._with_single_accounts(scenario)
         return scenario
 
     def _with_single_accounts(self, scenario: Scenario) -> Scenario:
-        """Let auctions and trades keep securities in ``ID/cash``, unless one of their parties has
-        the account ``ID/bonds``."""
+        """Make auctions and trades deliver securities to each party's cash account (``ID/cash``),
+        unless the workload names an account, or one of its parties has an account ``ID/bonds``."""
         if not whole(scenario.workload):
             return scenario
         accounts = {account.id for account in merged(scenario).accounts}
@@ -242,8 +266,11 @@ class ShortForms:
             workloads.append(workload)
         return replace(scenario, workload=tuple(workloads))
 
-    def _series(self, scenario: Scenario, copies: Collection[str]) -> tuple[SeriesSpec, ...]:
-        """The scenario's series, with defaults for the terms that no included genesis gives."""
+    def _complete_series(
+        self, scenario: Scenario, copies: Collection[str]
+    ) -> tuple[SeriesSpec, ...]:
+        """Return the scenario's series with a default issue date, issuer's account and
+        denomination, where neither the file nor an included genesis states them."""
         market = merged(scenario)
         if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
             market = replace(market, calendar=None)  # Validation reports it.
@@ -284,6 +311,7 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
 
 
 def _missing_verb(step: Raw) -> str:
+    """Return the error message for a step without a known verb, with a hint if one is misspelt."""
     hints = (typing_hint(key, VERB_NAMES) for key in step)
     hint = next(filter(None, hints), ".")
     return (
@@ -292,9 +320,10 @@ def _missing_verb(step: Raw) -> str:
     )
 
 
-def _lacks_type(step: Any) -> bool:
+def _is_not_transaction(step: Any) -> bool:
+    """Whether a step is not a plain transaction, which would have the key ``tx`` or ``body``."""
     return isinstance(step, dict) and "tx" not in step and "body" not in step
 
 
 def _has_verb(step: Any) -> bool:
-    return _lacks_type(step) and not step.keys().isdisjoint(VERB_NAMES)
+    return _is_not_transaction(step) and not step.keys().isdisjoint(VERB_NAMES)

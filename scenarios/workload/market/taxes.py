@@ -1,8 +1,9 @@
-"""Generates the withholding tax of new series, and changes of single holders' rates.
+"""Generates random withholding tax for new bond series, and random changes of holders' tax rates.
 
-This is a part of the ``market`` workload, a fuzzer for the ledger. ``cycle`` is a cursor in the
-plan's rounds, and its ``send`` plans a transaction. ``mof`` is the ministry of finance, and ``sbp``
-the central bank, which co-signs.
+This is a part of the ``market`` workload, a fuzzer for the ledger. It builds a ``plan`` of
+transactions in numbered rounds, and ``plan.pick`` and ``plan.one_in`` make its random choices. A
+``Cycle`` adds one sequence of related transactions: ``send`` adds one, and ``wait`` skips rounds.
+``mof`` is the ministry of finance, and ``sbp`` the central bank, which co-signs.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ RATES_E4: Final = (0, 100_000, 150_000, 333_333, 1_000_000)
 
 
 def draw(cycle: Cycle) -> Tax:
-    """Generate tax terms, perhaps with rates for a country and for holders, and perhaps paid to an
-    account that the ministry opens for them."""
+    """Return random tax terms for a series. They may have special rates for one country and for two
+    holders, and the tax may go to a new account that the ministry opens for it."""
     plan, mof = cycle.plan, cycle.plan.participants.mof
     account = plan.pick(plan.participants.treasury, plan.trader().cash)
     if plan.one_in(2) and plan.allows(RuleSet.ministry_accounts):
@@ -41,7 +42,8 @@ def draw(cycle: Cycle) -> Tax:
 
 
 def change_rates(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
-    """Plan new rates for up to two holders of a taxed series, at any time around its payment."""
+    """Add up to two transactions that change a holder's tax rate, after random waits. The holder is
+    the owner of one of ``lots`` (holdings of the series), or held the series at genesis."""
     plan, participants = cycle.plan, cycle.plan.participants
     for _ in range(plan.pick(0, 1, 2) if series.tax and plan.allows(RuleSet.holder_rates) else 0):
         cycle.wait(plan.pick(0, plan.stream.below(12)))

@@ -1,8 +1,9 @@
 """Derives what each timer of a validator did during a stall (an overlong wait), for the report.
 
 A timer may keep firing, be postponed again and again, be pending, or have ended. This helps users
-to debug a protocol whose messages the checks can't read. The input is the validator's *steps*:
-tuples (time, node, event, effects). A step is *recent* if it happened at or after ``recent_us``.
+to debug a protocol whose messages the checks can't read. The input is the validator's *steps*, each
+an event that it handled: (time, node, event, effects). The report is about the steps from
+``recent_us`` on, which are called *recent*.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ HOST_TIMERS: Final[dict[TimerKey, str]] = {
     RESUBMIT: "a submission",
     LOOPBACK: "its own message",
 }
-"""The timers that chainsim sets on a protocol's behalf, each with the words for its expiry."""
+"""The timers that chainsim itself sets for a protocol. They are not reported, but their expiry can
+trigger other timers; each is listed with the words for that trigger."""
 NUMBER: Final = re.compile("(?<![A-Za-z])[0-9]+")
 
 Trigger = tuple[str, str]
@@ -37,20 +39,21 @@ NO_TRIGGER: Final = ("", "")
 
 @dataclass
 class _Timer:
-    """The history of the timers that share a name."""
+    """The history of a group of timers with the same name, such as "round-#"."""
 
     due_us: dict[TimerKey, int] = field(default_factory=dict)
+    """The expiry time of each timer of the group that is running."""
     set_us: int | None = None
     last_length_us: int = 0
     recent_lengths_us: list[int] = field(default_factory=list)
     recent_triggers: Counter[Trigger] = field(default_factory=Counter)
     has_fired_recently: bool = False
     end: tuple[TimerState, int, Trigger] = ("lost", 0, NO_TRIGGER)
-    """The way in which the timer last ended, with the time and the trigger."""
+    """(how, when, trigger) of the timer's latest end. "lost" means that a reboot removed it."""
 
     def facts(self, name: str, slots: int) -> TimerFacts:
-        """Sum up the history. ``slots`` is the number of distinct (view, height) pairs in the
-        validator's recent messages."""
+        """Summarise the history for the report. ``slots`` is the number of distinct (view, height)
+        pairs in the validator's recent messages, and so measures its progress."""
         state, at_us, trigger = self.end
         lengths = self.recent_lengths_us
         if self.has_fired_recently and (self.due_us or lengths[1:]):
@@ -60,6 +63,7 @@ class _Timer:
             # much more often is being kept from firing.
             state = "postponed" if slots <= 1 or len(lengths) > 2 * slots else "renewed"
             (kind, sender), _ = self.recent_triggers.most_common(1)[0]
+            # Name the most frequent trigger, and its sender if always the same one postpones it.
             has_one_sender = sum(other == kind for other, _ in self.recent_triggers) == 1
             trigger = kind, sender if has_one_sender and state == "postponed" else ""
         elif self.due_us:
@@ -86,6 +90,7 @@ class Timers:
         self._recent_us: Final = recent_us
         self._timers: Final[dict[str, _Timer]] = defaultdict(_Timer)
         self._syncs: Final[dict[TimerKey, int]] = {}
+        """When each wait for the disk began; such a wait ends with a ``TimerFired`` too."""
         self._slots: Final[set[tuple[int, int]]] = set()
         self.sync_us = 0
         """The longest recent wait for the disk."""
@@ -100,7 +105,8 @@ class Timers:
                     self._on_send(effect.message)
 
     def facts(self, running: Mapping[TimerKey, int]) -> tuple[TimerFacts, ...]:
-        """The facts of each timer. ``running`` adds those that were set before the first step."""
+        """Summarise each timer. ``running`` has the expiry times of the timers that run now, which
+        may include some that were set before the first recorded step."""
         timers = dict(self._timers)
         for key, due_us in running.items():
             if key not in HOST_TIMERS and key not in self._syncs:

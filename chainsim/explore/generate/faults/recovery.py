@@ -1,10 +1,9 @@
-"""Draws crashes directly after rare events, and membership changes that overlap, for a random
-search.
+"""Draws faults that crash validators just after a rare event, for the random bug search.
 
 Log compaction, the installation of a snapshot and the end of an epoch (a change of the validator
-set) are too rare and too short for faults at random times to hit. Each *pattern* here provokes one
-of these events, and crashes validators when it occurs. It takes the checkpoint interval, even if it
-has no use for it.
+set) are too rare and too short for faults at random times to hit. Each *pattern* here is a function
+that provokes one of these events, and crashes validators when it occurs. All patterns take the
+same arguments: ``draw`` (the random stream and the faults' limits) and the checkpoint interval.
 """
 
 from __future__ import annotations
@@ -29,15 +28,20 @@ from scenarios.support.rng import PPM
 CHANCE: Final = 180_000
 """Probability (ppm) that a run has one of these patterns."""
 DAMAGE_CHANCE: Final = 300_000
-"""Probability (ppm) that a crashed validator's disk is damaged too, if the budget allows."""
+"""Probability (ppm) that a crashed validator's disk is damaged too. The validator then counts as
+Byzantine, so this happens only while the protocol can tolerate one more."""
 CHANGES: Final = ("add-validator", "remove-validator", "rotate-key")
 _CHECKPOINTS: Final = 3
-"""The last checkpoint that a pattern may wait for."""
+"""``_compaction`` aims at one of this many first checkpoints."""
 
 
 def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
-    """Occasionally draw crashes around log compaction, state transfer or a membership change. The
-    returned scenario then has half the checkpoint interval and window, so short runs get there."""
+    """Return the scenario to run and, with probability ``CHANCE``, the faults of one pattern.
+
+    With a pattern, the scenario's checkpoint interval and window are halved, so that even a short
+    run reaches a checkpoint.
+    """
+    # The patterns aim at particular messages, which can't be read in an *opaque* protocol.
     kinds = set() if draw.cast.protocol.opaque else set(drawn_kinds(draw.model))
     patterns = [pattern for pattern, needs in _PATTERNS if needs <= kinds]
     if not patterns or len(draw.cast.ids) < 2 or not draw.stream.chance(CHANCE):
@@ -61,14 +65,14 @@ def _compaction(draw: Draw, interval: int) -> list[Fault]:
         "when": When(event="committed", sequence=sequence),
         "for_": delay_us + cast.timeout_us * stream.between(1, 3),
     }
-    lost = stream.pick(cast.protocol.agreement)
+    lost_type = stream.pick(cast.protocol.agreement)
     victims = draw.ordered(stream.sample(cast.ids, stream.between(1, len(cast.ids))))
-    # Mostly drop the requests for a view change too, so that no new view resolves the stall.
-    moves = cast.protocol.moves[:1] if stream.chance(PPM * 2 // 3) else ()
+    # In two of three cases, also drop view-change requests, so that no new view ends the stall.
+    view_changes = cast.protocol.moves[:1] if stream.chance(PPM * 2 // 3) else ()
     return [
-        *(Mangle(type=move, drop=True, **during) for move in moves),
+        *(Mangle(type=type_, drop=True, **during) for type_ in view_changes),
         Mangle(type="checkpoint", sequence=sequence, delay=delay_us, **during),
-        Mangle(type=lost, sequence=sequence + 1, drop=True, **during),
+        Mangle(type=lost_type, sequence=sequence + 1, drop=True, **during),
         *_crashes(draw, victims, "checkpoint-stable", sequence),
     ]
 
@@ -80,7 +84,7 @@ def _installation(draw: Draw, interval: int) -> list[Fault]:
     victim = stream.pick(draw.cast.ids)
     at_us = 1 + stream.below(timeout_us)
     away_us = draw.begin_us + timeout_us * stream.between(0, 4)
-    # A later crash comes once the snapshot is durable, and blocks may have followed it.
+    # Also crash it well after it returns, when its snapshot is durable and blocks may follow that.
     later_us = at_us + away_us + timeout_us * stream.between(4, 16) // 4
     later = Crash(node=victim, at=later_us, for_=1 + timeout_us // 4)
     at_once = _crashes(draw, (victim,), "state-transferred") if stream.chance(PPM // 2) else []
@@ -97,6 +101,7 @@ def _epoch_end(draw: Draw, interval: int) -> list[Fault]:
         if allowed:
             kind = stream.pick(allowed)
             faults.append(FAULTS[kind](**{**DRAWERS[kind](draw), "at": at_us}))
+            # The next change follows within two time-outs, within one, or within half of one.
             at_us += 1 + stream.below(2 * draw.cast.timeout_us >> stream.below(3))
     return [*faults, *_crashes(draw, draw.some(len(draw.cast.ids)), "epoch-entered")]
 

@@ -1,8 +1,8 @@
-"""Draws faults that order validators to change their view, and that hold messages back meanwhile.
+"""Draws random faults that order validators to start a view change, and delay messages meanwhile.
 
-A time-out ends a view only after everything in it has stopped. A requested change ends it at any
-step, so that the old view's messages meet those of the new one. Users' tests cause the same faults
-with the test kit's ``change_view`` and ``hold``.
+A view change by time-out happens only after the old view has gone quiet. An ordered one (a
+*request*) can come in the middle of a vote, so that the old view's messages meet those of the new
+one. ``Draw`` holds the search's random stream, and its ``cast`` describes validators and protocol.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from scenarios.faults.process import ChangeView
 from scenarios.support.rng import PPM
 
 MAX_REQUESTS: Final = 3
-"""The largest number of requests in a row; a later one may interrupt the change itself."""
+"""The most requests in a row; a later one may interrupt the view change that is under way."""
 HOLD_CHANCE: Final = 750_000
 """Probability (ppm) that messages are held across the requests."""
 
@@ -28,12 +28,12 @@ def draw_view_changes(draw: Draw) -> list[Fault]:
     stream, protocol = draw.stream, draw.cast.protocol
     if not protocol.leaves_on_request or not is_drawn(draw, CHANGE_VIEW):
         return []
-    if stream.chance(PPM // 4):  # at a step of the protocol, which a drawn time would miss
+    # Trigger it by a protocol event, whose exact moment a random time would almost always miss.
+    if stream.chance(PPM // 4):
         return [ChangeView(nodes=_callers(draw), when=draw.trigger({}))]
     held = None
     if "mangle" in drawn_kinds(draw.model) and stream.chance(HOLD_CHANCE):
-        # The type to hold is a step of the normal case (``agreement``) or of a view change
-        # (``moves``).
+        # Hold a message type of the normal case (``agreement``) or of a view change (``moves``).
         held = stream.pick((*protocol.agreement, *protocol.moves))
     return requests_across_hold(draw, held)
 
@@ -51,15 +51,16 @@ def requests_across_hold(draw: Draw, held: str | None) -> list[Fault]:
         return faults
     receivers = stream.pick((cast.ids, draw.some(len(cast.ids))))
     release: dict[str, Any] = {"hold": True}
-    if cast.protocol.votes and stream.chance(PPM // 3):  # once the receiver votes in a later view
+    # Sometimes release the messages only when the receiver votes in a later view.
+    if cast.protocol.votes and stream.chance(PPM // 3):
         release = {"hold_until": stream.pick(cast.protocol.agreement[1:])}
     length_us = at_us + _gap_us(draw) - start_us
     return [Mangle(type=held, to=receivers, at=start_us, for_=length_us, **release), *faults]
 
 
 def _callers(draw: Draw) -> tuple[str, ...]:
-    """Draw the validators that ask for the view change: one, which is too few for others to join; f
-    + 1, which is just enough; or all."""
+    """Draw the validators that ask for the view change. Their number is 1 (too few to make the
+    others join), f + 1 (just enough), or all."""
     ids = draw.cast.ids
     count = draw.stream.pick((1, draw.cast.f + 1, draw.cast.f + 1, len(ids)))
     return draw.ordered(draw.stream.sample(ids, count))

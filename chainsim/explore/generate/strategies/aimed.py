@@ -1,5 +1,4 @@
-"""The search strategy ``aimed``: short runs whose faults react to the messages that validators
-send.
+"""The bug search's strategy ``aimed``: short runs whose faults react to validators' messages.
 
 It works with any protocol; a *view* may also be a round or a term. Whenever a validator sends
 something new, ``Aimer`` may
@@ -53,16 +52,16 @@ LENGTHS: Final = (6, 10, 14)
 QUIET: Final = 2
 """The number of time-outs for which requests go on after the last fault may begin."""
 SLOW_CHANCE: Final = 40_000
-"""The probability (ppm) that a message takes longer than the protocol's time-outs allow for.
-Such runs can be costly: if the time-outs don't grow, the verdict takes hundreds of views, because
-the progress bound must allow for time-outs that grow slowly."""
+"""The probability (ppm) that a run has a network that is too slow for the protocol's time-outs. It
+is small, because proving that such a run makes no progress can take hundreds of views."""
 MAX_FAULTS: Final = 60
 MAX_VIEW: Final = 10**9
 """The highest view that a fault can name."""
 BLINK_US: Final = 1_000
-"""The downtime of a crash that only makes a validator forget."""
+"""The downtime of a blink, whose only purpose is to erase a validator's memory."""
 RARER: Final = 4
-"""Later messages of a kind and term are this many times less likely to be hit than the first."""
+"""The factor by which less interesting targets, such as a view's repeated messages, are hit less
+often."""
 
 
 def short_run(
@@ -83,12 +82,14 @@ def short_run(
     slowness: list[Fault] = []
     if stream.chance(SLOW_CHANCE) and "link" in drawn_kinds(model):
         latency_us = cast.timeout_us * stream.between(2, 4) // 4
-        # The messages until a livelock has its verdict grow with the cube of the cluster's size.
+        # A network that stays slow is tried only at the smallest size, since the messages that it
+        # takes to prove a livelock grow with the cube of the number of validators.
         is_small = all(len(cast.ids) <= size for size in model.sizes)
         until_us = None if is_small and _must_back_off(cast.protocol) else stop_us
         slowness = [Link(from_=cast.ids, to=cast.ids, latency=latency_us, at=1, until=until_us)]
     model = replace(model, byzantine=model.byzantine // 2)
-    quiet_us = stop_us - QUIET * cast.timeout_us  # later requests get no help from an attacker
+    # Byzantine faults end before the last requests, which must succeed without an attacker's help.
+    quiet_us = stop_us - QUIET * cast.timeout_us
     lasting = [
         until_last_request(fault, quiet_us) for fault in lasting_faults(scenario, model, stream)
     ]
@@ -96,8 +97,8 @@ def short_run(
 
 
 def _must_back_off(protocol: Declaration) -> bool:
-    """Whether a protocol with unreadable messages must make progress on a permanently slow network.
-    Byzantine protocols must, unless they declare a time bound; Raft need not."""
+    """Whether the protocol must lengthen its time-outs to cope with a permanently slow network.
+    This is asked of Byzantine protocols with unreadable messages and no declared time bound."""
     return protocol.opaque and protocol.fault_model == "byzantine" and not protocol.progress_us
 
 
@@ -150,9 +151,9 @@ class Aimer:
         # The odds of this run, in percent. Those of a kind of fault that isn't allowed are zero.
         pick = self._stream.pick
         self._mangle: Final = pick((0, 15, 35, 60)) * ("mangle" in self._kinds)
-        self._repeat: Final = pick((0, 0, 30))  # a mangled message is repeated,
-        self._delay: Final = pick((30, 70))  # or else delayed rather than lost
-        self._leave: Final = pick((10, 30, 80))  # a sender becomes absent
+        self._repeat: Final = pick((0, 0, 30))  # A mangled message is repeated.
+        self._delay: Final = pick((30, 70))  # Otherwise it is delayed, and not lost.
+        self._leave: Final = pick((10, 30, 80))  # A sender becomes absent.
         # The first validator that decides is isolated.
         self._hide: Final = pick((0, 30, 90)) * ("isolate" in self._kinds)
         # The last message before an absence or a blink is mangled too.
@@ -170,7 +171,7 @@ class Aimer:
         self._sends[node, type_, view] += 1
         last_us = self._last_us.get((type_, view))
         self._last_us[type_, view] = now_us
-        # A message that is only repeated, such as a heartbeat, is new once in each time-out.
+        # A repeated message, such as a heartbeat, counts as new again after each time-out.
         message = type_, view, sending.sequence, now_us // self._cast.timeout_us
         if (
             self._faults_left <= 0
@@ -188,7 +189,7 @@ class Aimer:
             has_last_words = bool(faults) and self._chance(self._with_last_words)
             rarity = 1 if last_us is None else RARER
             if has_last_words or (is_new and self._chance(self._mangle, rarity)):
-                faults += self._mangled(sending, 1 if last_us is None else now_us - 1)
+                faults += self._mangle_faults(sending, 1 if last_us is None else now_us - 1)
         self._faults_left -= len(faults)
         return faults
 
@@ -205,10 +206,10 @@ class Aimer:
         when = When(event=DECIDED, node=node, sequence=sequence)
         return [Isolate(node=node, when=when, for_=self._absence_us(now_us))]
 
-    def _mangled(self, sending: Sending, start_us: int) -> list[Fault]:
+    def _mangle_faults(self, sending: Sending, start_us: int) -> list[Fault]:
         """Lose, delay or repeat the messages of this type and view, for some receivers."""
         stream, ids = self._stream, self._cast.ids
-        receivers = self._some(ids, len(ids))
+        receivers = self._subset(ids, len(ids))
         action: dict[str, Any] = {"drop": True}
         if self._chance(self._repeat):
             action = stream.pick(({"duplicate": 2}, {"replay": self._length_us()}))
@@ -238,18 +239,19 @@ class Aimer:
             case "isolate":
                 return [Isolate(node=node, **timing)]
             case "partition":
-                return [Partition(groups=((node, *self._some(others, cast.f - 1)),), **timing)]
-        receivers = self._some(others, len(others))
+                return [Partition(groups=((node, *self._subset(others, cast.f - 1)),), **timing)]
+        receivers = self._subset(others, len(others))
         self._hold(receivers, sending.view, now_us + length_us)
         return [Clog(from_=node, to=receivers, **timing)]
 
     def _shortage_us(self, now_us: int) -> int:
-        """The time until fewer than f validators are down or cut off by injected faults."""
+        """Return the time until fewer than f validators are absent, so that one more may leave."""
         ends_us = sorted(self._absent_until_us, reverse=True)[max(1, self._cast.f) - 1 :]
         return max(0, ends_us[0] - now_us) if ends_us else 0
 
     def _absence_us(self, now_us: int) -> int:
-        """A random outage length: one to four time-outs after the others have a quorum."""
+        """Draw and record an absence's length. It leaves the other validators one to four time-outs
+        with a quorum."""
         length_us = self._cast.timeout_us * self._stream.between(2, 8) // 2
         length_us += self._shortage_us(now_us) // BLINK_US * BLINK_US
         self._absent_until_us.append(now_us + length_us)
@@ -271,6 +273,7 @@ class Aimer:
         return faults
 
     def _hold(self, receivers: tuple[str, ...], view: int, until_us: int) -> None:
+        """Note when a delayed message will reach ``receivers``, for ``_blinks`` to aim at."""
         for receiver in receivers:
             self._held[receiver].append((view, until_us))
 
@@ -280,7 +283,7 @@ class Aimer:
         count = self._sends[node, type_, view]
         return When(event=SENT, node=node, type=type_, view=view, count=count)
 
-    def _some(self, ids: tuple[str, ...], max_count: int) -> tuple[str, ...]:
+    def _subset(self, ids: tuple[str, ...], max_count: int) -> tuple[str, ...]:
         """A random subset of one to ``max_count`` of ``ids``; empty if ``max_count`` is below 1."""
         count = self._stream.between(1, max_count) if max_count > 0 else 0
         chosen = self._stream.sample(ids, count)

@@ -37,19 +37,23 @@ class LicenceChanges:
     def __init__(self) -> None:
         self.changes: Final[list[LicenceChange]] = []
         self._latest: Final[dict[str, tuple[LicenceChange, object]]] = {}
-        """Each firm's last change, with the scenario's action (verb) or fault that caused it, if
-        any."""
+        """Firm -> (its last change, the scenario's action or fault that caused it, or None)."""
 
     def add(
         self, at_us: int, receipt: Receipt, body: LicenceSet, step: Submission | None
     ) -> LicenceChange | None:
-        """Appends a change, and returns the earlier stage that it replaces, if any."""
+        """Record one LICENCE_SET, which was sent for the scenario's ``step``.
+
+        If it continues the firm's last change, the two are merged, and the replaced entry of
+        ``changes`` is returned.
+        """
         cause = None if step is None else step.verb or step.fault
         before = dict(receipt.data)["from"]
-        stage, its_cause = self._latest.get(body.party, (None, None))
-        # Scripts and workloads don't group their steps. There, an application links the stages.
+        stage, stage_cause = self._latest.get(body.party, (None, None))
+        # Two stages belong together if they have the same cause. Plain transactions have no cause,
+        # so they are merged only if the licence enters or leaves the state APPLIED.
         is_linked = cause is not None or "APPLIED" in (before, body.state)
-        if stage is not None and cause == its_cause and is_linked:
+        if stage is not None and cause == stage_cause and is_linked:
             self.changes.remove(stage)
             before = stage.before
         else:
@@ -60,8 +64,11 @@ class LicenceChanges:
 
 
 def reconfigurations(history: History, untraced: Container[str] = ()) -> Iterator[Reconfiguration]:
-    """Yield the changes of the validator set that are in force. Whether the ``untraced`` nodes of
-    a deployment have caught up is unknown."""
+    """Yield the changes of the validator set that have taken effect.
+
+    ``untraced`` are real nodes whose logs are missing. They are never reported as lagging, because
+    that is unknown.
+    """
     for old, new in pairwise(history.epochs.all()):
         if new.epoch not in history.entered:  # it is decided, but not yet in force
             continue

@@ -28,6 +28,7 @@ from nodes.ledger.values.receipts import (
 from nodes.ledger.values.records import BalanceKey
 
 _ENTRIES: Final = {"PAYMENT_QUEUE": "payments", "DVP_MATCH": "trades"}
+"""The type of each receipt that puts an item into a queue -> that queue."""
 _EXITS: Final = {
     PAYMENT_SETTLE: ("payments", "settled"),
     PAYMENT_EXPIRE: ("payments", "expired"),
@@ -37,7 +38,8 @@ _EXITS: Final = {
     "DVP_CANCEL": ("trades", "cancelled"),
     **dict.fromkeys(types_with("cancels trades"), ("trades", "cancelled")),
 }
-"""The receipts that have a ``queued_us`` for each item that they take out of a queue."""
+"""The type of each receipt that takes items out of a queue -> (that queue, the outcome). Such a
+receipt has one ``queued_us`` for each item."""
 
 
 _Payment = tuple[BalanceKey, BalanceKey, int]
@@ -50,20 +52,25 @@ class QueueMeter:
     def __init__(self, opening: Mapping[BalanceKey, int]) -> None:
         self._balances: Final = Counter(opening)
         self._netted: Final[list[_Payment]] = []
-        """The payments of the latest netting, until all ``_netting_size`` have their receipts."""
+        """The payments of the current netting, collected until all ``_netting_size`` have
+        arrived."""
         self._netting_size = 0
         self._offsets: Final = Counter[str]()
         """Currency -> the number of nettings that resolved a gridlock."""
         self._counts: Final = Counter[tuple[str, str]]()
+        """(queue, outcome) -> the number of items."""
         self._waits_us: Final = defaultdict[str, list[int]](list)
         self._value: Final = Counter[str]()
         self._positions: Final = Counter[tuple[str, str]]()
+        """(account, currency) -> the cash received less the cash paid in all nettings so far."""
         self._lowest: Final = Counter[tuple[str, str]]()
-        """By (account, currency): the lowest cumulative net position, at most 0."""
+        """The lowest value that each position has reached, at most 0: the liquidity that it
+        used."""
 
     def add(self, receipt: Receipt) -> None:
         """Update the queue statistics with the chain's next successful receipt."""
-        if receipt.type != NETTING:  # its payments are booked one by one
+        # A netting's payments have receipts of their own, from which ``_settle`` books them.
+        if receipt.type != NETTING:
             for posting in receipt.postings:
                 self._balances[posting.account, posting.asset, posting.partition] += posting.delta
         if receipt.type in _ENTRIES:
@@ -89,6 +96,8 @@ class QueueMeter:
             self._counts[_ENTRIES[receipt.type], "refused"] += 1
 
     def _settle(self, payment: Mapping[str, str]) -> None:
+        """Collect one payment of a netting. After the last, test whether they were gridlocked, by
+        trying to book them one by one."""
         asset, amount = payment["asset"], int(payment["amount"])
         self._value[asset] += amount
         source, target = ((payment[side], asset, "free") for side in ("source", "target"))

@@ -1,15 +1,17 @@
 """Splits a run into *service periods*, each with one state such as serving, stalled or no-quorum.
 
-Uptime and outages are computed from them. The service is down while no party with planned
-transactions could get a fresh one final under that day's date, even from a healthy machine. Three
-things show that: faults that rule it out (``blockages``), requests that wait in vain (``gaps``),
-and a business day that is not opened in time.
+Uptime and outages are computed from these periods. The service is *down* while none of the run's
+parties could get a new transaction finalised on the current business day. There are three sources:
 
-If no request meets a fault, the run can't show a gap. And a gap shows only a part of its outage, so
-a long one is extended back over the fault that caused it. Suppose that a Byzantine fault lasts from
+- A *blockage* is a period in which the faults make service impossible, as without a quorum.
+- A *gap* is a period in which requests wait and none becomes final. A *stall* is one kind of gap.
+- A business day is not opened on the ledger in time.
+
+A gap is visible only while a request waits, so it may show only the end of an outage. A long one is
+therefore extended back over the fault that caused it. Suppose that a Byzantine fault lasts from
 10 s to 100 s, a request is sent at 40 s, and nothing is served until the fault ends. The stall then
-counts from 10 s. Under a selective censor it counts from 40 s, since other requests might have
-passed.
+counts from 10 s. If the fault censors only some requests, it counts from 40 s, since others might
+have passed. An *absence* is a period in which one client has no service because of its own trouble.
 """
 
 from __future__ import annotations
@@ -56,7 +58,8 @@ from scenarios.faults.byzantine import ByzantineFault
 
 
 class ServiceTracker:
-    """Builds a run's service periods. Subscribe it after ``cluster``, ``log`` and the history."""
+    """Builds a run's service periods from its trace. It reads the state of ``cluster`` and ``log``,
+    so call ``listen`` only after they have subscribed to the trace."""
 
     def __init__(
         self,
@@ -68,8 +71,9 @@ class ServiceTracker:
         days: Mapping[date, tuple[int, int]],
         lengthened_from_us: int | None,
     ) -> None:
-        """``fault`` looks up a scenario's fault by its index. ``users`` are the clients with
-        business in the plan, and ``days`` the opening hours of the days that it opens."""
+        """``fault`` looks up a scenario's fault by its index. ``users`` are the clients that have
+        transactions planned. ``days`` maps each planned business day to its (opening, closing)
+        time. ``lengthened_from_us`` is the scenario's own duration, if the run was made longer."""
         self.hours: Final = hours
         self._lengthened_from_us: Final = lengthened_from_us
         self._fault: Final = fault
@@ -85,7 +89,7 @@ class ServiceTracker:
         self.voting.tracks_newcomers = True
         self._voters: Final = VoterLog(self.voting)
         self._revision = 0
-        """The revision of ``_availability`` that the periods have taken account of."""
+        """The last seen value of ``_availability.revision``, a counter of changes."""
         bounds, parameters = cluster.bounds, cluster.context.parameters
         needed_us = bounds.needed_timeout_us(bounds.conditions((), 0))
         late_us = max(needed_us, parameters.answer_us)
@@ -96,8 +100,9 @@ class ServiceTracker:
         self.censors: Final = Censors(cluster, log, self._availability, fault)
         self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
         self._trigger: Trigger | None = None
+        """The event, such as a repair or a restart, that caused the current trace record."""
         self._barriers: tuple[object, ...] = ()
-        """The conditions that can rule out service, as last seen."""
+        """The last seen values of the conditions that can block all service, to detect changes."""
         self._triggers: Final[dict[int, Trigger | None]] = {}
         """The event that caused each change of ``_barriers``, by time."""
         self.sidelined: Final = Membership()
@@ -106,11 +111,12 @@ class ServiceTracker:
             cluster, log, self.voting, self._blockages, self.absences, self._saturation
         )
         self._doubling: Final = Doubling(cluster, log.history, self.voting)
+        """Finds the parts of outages in which validators only wait for a doubled time-out."""
         self.untraced: Final = self.voting.untraced
-        """Validators that may be running, though no trace shows it, until they next boot."""
+        """The real validators whose traces are missing, so that it is unknown whether they run."""
         self.inferred: Final[list[Period]] = []
-        """Sorted periods that the command ``collect`` infers for real nodes, from waits whose ends
-        no client recorded."""
+        """Sorted periods that the command ``collect`` adds for a network of real nodes. It infers
+        them from waits whose end no client recorded."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe, gaps = recorder.subscribe, self._gaps
@@ -122,7 +128,8 @@ class ServiceTracker:
         subscribe(records.Final, self._on_final)
         subscribe(records.Delayed, self._on_delay)
         subscribe(Reached, gaps.on_view_entered, ("new-view-entered", "epoch-entered"))
-        self._availability.subscribe(recorder, self._follow)  # the view that ends is judged first
+        # This comes before ``on_view_left``, so that a view is judged before it is left.
+        self._availability.subscribe(recorder, self._on_change)
         subscribe(records.FaultChanged, lambda _: self.censors.on_fault())
         subscribe(Executed, self._on_block)
         subscribe(Reached, gaps.on_view_left, ("view-change-started",))
@@ -130,14 +137,19 @@ class ServiceTracker:
         subscribe(Reached, gaps.on_election, (LEADER_ELECTED,))
 
     def read(self, now_us: int, end_us: int = 0, traffic_us: int = 0) -> Service:
-        """The service periods up to ``now_us``. After a run that ended early, the last state is
-        extended to ``traffic_us``, or to ``end_us`` if the quorum is lost."""
+        """Return the service periods up to ``now_us``.
+
+        If a run stopped early, its last state is assumed to go on: until the scenario's end
+        (``end_us``) if the quorum is lost, and otherwise until the end of the measured window
+        (``traffic_us``).
+        """
         until_us = max(now_us, min(traffic_us, end_us) if self._blockages.working else end_us)
         blockages, gaps = self._blockages.periods(until_us), self._gaps.outages(now_us)
-        stalls = append_uncovered([], self._whole_stalls(uncovered(gaps, blockages), until_us))
+        stalls = append_uncovered([], self._extend_stalls(uncovered(gaps, blockages), until_us))
         outages = overlay(overlay(stalls, gaps), blockages)
         saturated = list(self._saturated(now_us, outages))
         unopened = append_uncovered([], self._unopened(until_us))
+        # Paint the layers over a run that is serving throughout; later layers win.
         periods = [Period("serving", 0, until_us)]
         for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
             periods = overlay(periods, layer)
@@ -160,7 +172,8 @@ class ServiceTracker:
         return service
 
     def _without_start_up(self, periods: list[Period]) -> list[Period]:
-        """Counts an ordinary first election as service: a real network holds it before it opens."""
+        """Relabel the wait for the first leader's election as serving. A real network would elect
+        its leader before it opens for business."""
         start_up = [
             Period("serving", outage.from_us, outage.until_us)
             for outage in Service(tuple(periods)).outages()
@@ -169,11 +182,13 @@ class ServiceTracker:
         return append_uncovered([], overlay(periods, start_up))
 
     def _outage_since_us(self, now_us: int) -> int:
+        """Return the start of the outage that is going on, or ``now_us`` if there is none."""
         outages = self.read(now_us).of_network.outages()
         return outages[-1].from_us if outages and not outages[-1].is_over else now_us
 
     def _unopened(self, until_us: int) -> Iterator[Period]:
-        """The opening hours that passed before the ledger opened their day."""
+        """Yield a stall for the part of each day's opening hours before the ledger opened that
+        day."""
         for day, (opens_us, closes_us) in self._days.items():
             index = bisect_left(self._opened, (day,))
             end_us = min(closes_us, until_us, *(us for _, us, _ in self._opened[index : index + 1]))
@@ -181,13 +196,15 @@ class ServiceTracker:
                 reason = Reason("day-not-opened", subject=str(day))
                 yield Period("stalled", opens_us, end_us, reason=reason)
 
-    def _whole_stalls(self, stalls: Iterable[Period], until_us: int) -> Iterator[Period]:
-        """Extends each long stall over the fault that caused it, if a request waited in it.
+    def _extend_stalls(self, stalls: Iterable[Period], until_us: int) -> Iterator[Period]:
+        """Yield each long stall, extended over the whole of the fault that caused it.
 
-        A stall shows only while a request waits, but an earlier request would have waited too.
-        The cause is the last fault to begin before the stall, of those that had to end before
-        anything was served. A short stall is left alone: a correct protocol may wait that long.
-        So is one without a request: that nothing was served after it then proves nothing.
+        A stall is visible only while a request waits, but an earlier request would have waited too.
+        A fault counts as the cause if it was active when the stall began, and nothing was served
+        until it ended. Of several such faults, the latest is taken.
+
+        Short stalls are skipped, because a correct protocol may pause that long. So are stalls in
+        which no healthy client had a request waiting (a *witness*), because they prove nothing.
         """
         served_us, long_us = self._gaps.served_us, self._cluster.bounds.shortest_us
         for stall in stalls:
@@ -211,8 +228,9 @@ class ServiceTracker:
                     break
 
     def _last_onset_us(self, stall: Period) -> int:
-        """The latest start of the network's faults that were active when a stall began. The
-        earlier ones may have been tolerated until then."""
+        """Return when the latest of the faults began that were active at the start of ``stall``.
+        The stall is not extended further back, since the network may have tolerated the earlier
+        faults."""
         return max(
             fault.from_us
             for fault in self._history.faults
@@ -226,8 +244,8 @@ class ServiceTracker:
         return isinstance(fault, ByzantineFault) and is_users(fault.behaviour)
 
     def _presumed_us(self, service: Service) -> int:
-        """The time that is only presumed to be served: a user-written Byzantine behaviour was
-        active, and its effects are not declared."""
+        """Return the time that counts as serving although a user-written Byzantine behaviour was
+        active. chainsim doesn't know what such code does, so that service is only presumed."""
         attacks = Spans.merged(
             (fault.from_us, fault.until_us or NEVER_US)
             for fault in self._history.faults
@@ -238,14 +256,16 @@ class ServiceTracker:
     def _with_faults(
         self, periods: list[Period], absences: Mapping[NodeId, Sequence[Absence]]
     ) -> tuple[Period, ...]:
-        """Adds to each reason the faults that were active in its period, on its nodes if any."""
+        """Complete the reason of each period that is not serving, with the faults that were active
+        in it and the event that ended it. If the reason names nodes, faults of other nodes are left
+        out."""
         times: dict[tuple[int, frozenset[NodeId]], list[tuple[int, int]]] = {}
         for line in self._history.faults:
             span = line.from_us, NEVER_US if line.until_us is None else line.until_us
             times.setdefault((line.index, frozenset(line.nodes)), []).append(span)
         active = {fault: Spans.merged(spans) for fault, spans in times.items()}
 
-        def completed(period: Period) -> Period:
+        def with_causes(period: Period) -> Period:
             named = period.reason.nodes
             faults = {
                 index
@@ -257,17 +277,22 @@ class ServiceTracker:
             if period.reason.kind in ("links-cut", "leaders-out"):
                 faults.update(cut_by)  # a partition may name only the other side
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
-            return replace(period, reason=replace(reason, ended_by=self._remedy(period, absences)))
+            ended_by = self._ended_by(period, absences)
+            return replace(period, reason=replace(reason, ended_by=ended_by))
 
         return tuple(
-            period if period.state == "serving" else completed(period) for period in periods
+            period if period.state == "serving" else with_causes(period) for period in periods
         )
 
-    def _remedy(
+    def _ended_by(
         self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
     ) -> Trigger | None:
-        """The event that ended a blockage, or the last absence of the party that opens the days."""
-        remedy = self._triggers.get(period.until_us) if period.rules_out_service else None
+        """Return the repair, restart or site switch that ended ``period``, if one did.
+
+        For a day that was not opened, it is the event that brought back the party that opens the
+        days.
+        """
+        trigger = self._triggers.get(period.until_us) if period.rules_out_service else None
         if period.reason.kind == "day-not-opened" and self._opened:
             for client, client_absences in absences.items():
                 if self._context.clients[client] == self._opened[-1][2]:
@@ -276,10 +301,11 @@ class ServiceTracker:
                         for absence in client_absences
                         if period.from_us < absence.until_us <= period.until_us
                     ]
-                    remedy = ended[-1].ended_by if ended else None
-        return remedy if remedy and remedy.kind != "fault" else None
+                    trigger = ended[-1].ended_by if ended else None
+        return trigger if trigger and trigger.kind != "fault" else None
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
+        """Yield the periods outside ``outages`` in which requests were late because of overload."""
         sent = self._cluster.requests.sent.items()
         oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)
         apart = self._availability.singled_out | self._availability.down
@@ -295,6 +321,8 @@ class ServiceTracker:
         return now_us - since_us - self._history.downtime(row.client).within(since_us, now_us)
 
     def _on_delay(self, record: records.Delayed) -> None:
+        # A *singled out* client has trouble of its own, so its delays say nothing about the
+        # network.
         if record.node not in self._availability.singled_out:
             self._saturation.delayed(record)
 
@@ -325,15 +353,16 @@ class ServiceTracker:
                 if is_opening and isinstance(body := decode_body(request.operation), DayOpen):
                     self._opened.append((body.date, record.at_us, request.sender))
 
-    def _follow(self, record: records.Record) -> None:
+    def _on_change(self, record: records.Record) -> None:
+        """Update the state after a record that may change which nodes and links work."""
         self._trigger = trigger_of(record, self._trigger)
         is_late_boot = record.node in self.absences.now and isinstance(record, records.NodeChanged)
         if not (self._availability.follow(record) or is_late_boot):
             return
         self.absences.update(record.at_us, self._trigger)
         self._voters.update_views(record.at_us)
-        now = self.voting
-        barriers = bool(now.working), self.absences.blocks_all, now.links.dropped
+        voting = self.voting
+        barriers = bool(voting.working), self.absences.blocks_all, voting.links.dropped
         if barriers != self._barriers:
             self._barriers, self._triggers[record.at_us] = barriers, self._trigger
         if self._revision != self._availability.revision or isinstance(record, records.Hindered):

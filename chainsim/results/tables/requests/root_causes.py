@@ -1,13 +1,14 @@
-"""Finds the root cause of each planned step that failed or has no result, from one run alone.
+"""Finds the root cause of each planned transaction (*step*) that failed or has no result.
 
 For example, a payment that was never sent because its payer's registration failed has that
-registration as its root. A *verb* is a scenario's action of several steps; the verb ``move`` takes
-an investor's holdings to a new custodian. A step is *held* while it waits to be sent.
+registration as its root. A *verb* is a scenario's action that consists of several steps. The verb
+``move`` takes an investor's holdings to a new custodian; it may *overtake* a step that still needed
+the old account. A step is *held* while it waits to be sent.
 
-Only proven links are followed: from a step to an earlier one of its verb, to the failed
-registration of a party or account that it needs, to the ``move`` that took its funds, and to the
-step or party for which it was still held. Any other refusal by the ledger is its own root, since
-nothing proves which earlier failure led to it.
+Only certain causes count: a failed earlier step of the same verb, the failed registration of a
+party or account that the step needs, a ``move`` that overtook it, or the step or party that it
+still waited for. Any other refusal is its own root, since nothing proves which earlier failure led
+to it.
 """
 
 from __future__ import annotations
@@ -42,11 +43,12 @@ class Roots:
         self._unregistered: Final[dict[str, RootCause]] = {}
         """Party -> the root cause of its failed registration."""
         self._unopened: Final[dict[str, RootCause]] = {}
-        """Account -> the root cause of a move's failure to open it."""
+        """Account -> the root cause of the failure to open it for a ``move``."""
         for row in requests.planned:
             if row.plan is None:
                 continue
             body = body_of(row.plan) if row.plan.type == "PARTY_REGISTER" else None
+            # The ``lane`` of a step in a ``move`` lists the investor's accounts, the new one last.
             lane = row.plan.lane if row.plan.type == "ACCOUNT_OPEN" else None
             new_account = lane.accounts[-1] if lane else ""
             if self._has_passed(row):
@@ -63,12 +65,13 @@ class Roots:
                 self._unopened[new_account] = root
 
     def of(self, row: RequestRow) -> RootCause:
-        """The root cause of a planned step. A step that the ledger accepted to no effect, such as a
-        settlement that delivered nothing, is its own root."""
-        return self._of_steps.get(row.step) or self._moved(row) or _at(row, "failed")
+        """Return the root cause of a planned step. A step that the ledger accepted, but that had no
+        effect, is its own root."""
+        return self._of_steps.get(row.step) or self._move_root(row) or _root_at(row, "failed")
 
     def cause_of(self, row: RequestRow, *, with_absence: bool) -> Cause | None:
-        """The move behind the outcome of a step, or the absence that has stopped its verb."""
+        """Return the step's root if it is a ``move``. With ``with_absence``, also return it if it
+        is an unreachable party that has stopped the step's verb. Otherwise return None."""
         root = self.of(row)
         if root.move:
             return Cause("move", root.party, root.type, move=root.move)
@@ -76,30 +79,32 @@ class Roots:
             return Cause("absent", root.party)
         return None
 
-    def _moved(self, row: RequestRow) -> RootCause | None:
+    def _move_root(self, row: RequestRow) -> RootCause | None:
+        """Return the ``move`` that overtook the step as a root cause, or None."""
         move = self.overtakes.of_steps.get(row.step)
-        return replace(_at(row, "failed"), kind="move", move=move) if move else None
+        return replace(_root_at(row, "failed"), kind="move", move=move) if move else None
 
     def _has_passed(self, row: RequestRow) -> bool:
-        if row.step in self._requests.stops:  # Its verb gave it up, whatever it got afterwards.
+        """Whether the step succeeded, or ended in a way that is no failure."""
+        if row.step in self._requests.stops:  # Its verb gave up here, so a late success is ignored.
             return False
         return row.succeeded or row.reason == NEEDLESS or is_harmless(row.type, row.code)
 
     def _find(self, row: RequestRow, plan: Submission) -> RootCause:
-        """The root of a step that has not passed. The first case that applies decides.
+        """Return the root cause of a step that has not passed. The first case that applies decides:
 
-        an earlier step of its verb has a root               that root
-        a move came before it                                the move
-        it needs an account or party that is missing         the root of that failure
-        it has ended, and not by its verb's deadline         failed
-        it was never sent, and awaits a pending step         the root of that step
-        its client, or the one it was held for, is away      that party: absent
-        otherwise                                            failed if overdue, or else unfinished
+        - An earlier step of its verb failed: the root of that step.
+        - A ``move`` overtook it: that move.
+        - It needs an account or party whose creation failed: the root of that failure.
+        - It has ended, and not by missing its verb's deadline: the step itself, as "failed".
+        - It was never sent, and waits for an open step: the root of that step.
+        - Its client, or the client that it waits for, is unreachable: that party, as "absent".
+        - Otherwise the step itself: "failed" if it missed its deadline, and else "unfinished".
         """
         requests = self._requests
         if plan.verb and plan.run_id in self._of_verbs:
             return self._of_verbs[plan.run_id]
-        if moved := self._moved(row):
+        if moved := self._move_root(row):
             return moved
         if row.code == E_UNVERIFIED:
             for name in names_of(plan, None):
@@ -112,21 +117,22 @@ class Roots:
                 return self._unregistered[party]
         is_overdue = row.step is not None and requests.stops.get(row.step) == E_DEADLINE
         if not is_overdue and (row.code or not row.open):
-            return _at(row, "failed")
+            return _root_at(row, "failed")
         until_us = requests.stopped_us.get(row.step, requests.end_us)
         if is_unsent and (awaited := self._awaited(row)):
             return awaited
-        # The trace names only the first client for which a step was held, which may be back.
-        # A refused step is held again if the missing funds are to come from an absent party.
+        # A step may wait for an absent party before it is sent, or after a refusal for lack of
+        # funds. The trace names only the first such party, so check that it is still away at the
+        # end.
         is_held = is_unsent or row.code in UNFUNDED
         held_for = requests.absent.get(row.step, "") if is_held and row.step is not None else ""
         for client in (row.client, held_for):
             if until_us - 1 in requests.away.get(client, ()):
-                return _at(row, "absent", party_of(client))
-        return _at(row, "failed" if is_overdue else "unfinished")
+                return _root_at(row, "absent", party_of(client))
+        return _root_at(row, "failed" if is_overdue else "unfinished")
 
     def _awaited(self, row: RequestRow) -> RootCause | None:
-        """The root of the step for which ``row`` was held, if that step has not released it."""
+        """Return the root of the step that ``row`` waits for, if that step is still open."""
         if row.waited_for not in self._of_steps or row.waited_for is None:
             return None
         is_pending = self._requests.planned[row.waited_for].open
@@ -134,10 +140,10 @@ class Roots:
         return self._of_steps[row.waited_for] if is_pending and not is_over else None
 
 
-def _at(
+def _root_at(
     row: RequestRow, kind: Literal["absent", "failed", "unfinished"], party: str = ""
 ) -> RootCause:
-    """A root cause that lies at ``row``, with its sender unless another ``party`` is absent."""
+    """Return a root cause at the step ``row``. It names ``party``, or else the step's sender."""
     plan = row.plan
     assert plan is not None
     assert row.step is not None

@@ -1,9 +1,12 @@
 """Collects the content of a stress test's HTML page, and renders ``stress_test.html`` with it.
 
+A stress test runs a market many times, each with an outage of another *target* (such as a city) or
+at another start time. Most runs are only *screened*: estimated quickly, without consensus. The
+others are *full* runs, which also store a *story*, their account of what happened.
+
 The page prints as several *sheets*. The first has the findings, a curve of the worst outage and a
-grid of the harm by target and start. Later ones have the details of single runs, and the method. A
-*remedy* is a changed setting that the test compares with the original. A run's *story* is its
-account of what happened, which only full runs have; *screened* runs are quick estimates.
+grid of the harm by target and start. Later ones describe single runs, and the method. A *remedy* is
+a changed setting that the test compares with the original.
 """
 
 from __future__ import annotations
@@ -93,16 +96,16 @@ def stress_page(
 
 
 def _losses(harm: remedy.Harm, money: Money) -> str:
-    """The cell of the table of remedies that states one harm."""
-    # Delays are exact, since whole minutes could hide the gain on which a remedy's verdict rests.
+    """Return the text that states one harm in the table of remedies."""
+    # Show exact delays: a remedy may win by less than a minute, which rounding would hide.
     words = remedy_wording.losses(harm, money.spoken, remedy_wording.exact_delay)
     return words or ("no harm" if harm else "unknown")
 
 
 def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
-    """Build the first sheet's part on one asset."""
+    """Build the part of the first sheet that covers one asset."""
     section = wording.section
-    # The curve shows the outage that holds up most value, or else the worst by the ranking.
+    # Plot the outage that keeps the most value waiting (its *hold-up*), or else the top-ranked one.
     outage = section.hold_up.outage if section.hold_up else section.targets[0]
     curve = Markup()
     if story := analysis.row(outage).money.story:
@@ -116,7 +119,8 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
 
 
 def _cases(analysis: Analysis) -> Iterator[Case]:
-    """Yield each run that a finding quotes, and the run with the longest halt, each once."""
+    """Yield the runs to describe in detail: those that the findings cite, and the one in which the
+    ledger stopped for longest. Each is yielded once."""
     outages = []
     for section in analysis.findings.sections:
         findings = (section.hold_up, section.failure, section.finish, section.overrun)
@@ -124,7 +128,7 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
     rows = [analysis.row(outage) for outage in outages if outage]
     full = [row for row in analysis.rows if row.halt_us and not row.is_screened]
     if full:
-        # Among halts of the same whole minutes, ``max`` prefers a run that is described anyway.
+        # If halts are equal to the minute, ``max`` takes the first: a run that is already listed.
         rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
     # The dictionary removes duplicates.
     for row in {(row.point, row.seed): row for row in rows}.values():
@@ -139,10 +143,11 @@ def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:
 
 
 def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
-    """Sentences on the longest stop of the ledger, and on the slowest recovery after a fault.
+    """Return sentences on the longest stop of the ledger, and on its slowest recovery after a
+    fault.
 
-    The objective of recovering within two hours is left out, because the assumed length of the
-    outage decides whether it is met.
+    They don't say whether the usual objective of recovering within two hours was met. That would
+    only reflect the length of outage that the test assumed.
     """
     longest = max(recoveries, key=lambda recovery: (not recovery.is_over, recovery.longest_us))
     slowest = max(recoveries, key=lambda recovery: recovery.after_fault_us or -1)

@@ -1,6 +1,8 @@
-"""Builds the rows of the table of settlements for trades, payments and auctions.
+"""Converts trades, payments and auction results to rows of a run's table of settlements.
 
-The rows have no outcome yet. ``Books`` is the money checks' copy of the ledger's state.
+Each row is a ``Movement``: who is to pay whom how much, in return for which goods, and by when. Its
+outcome is filled in later. A row is an *obligation* (``is_owed``) if the debtor is bound to settle
+it. ``Books`` is the copy of the ledger's state that the checks keep.
 """
 
 from __future__ import annotations
@@ -24,15 +26,17 @@ _NO_GOODS: Final = Goods()
 
 
 def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
-    """The obligation of a trade that is accepted or matched.
+    """Return the obligation that arises from a trade once both sides have agreed to it.
 
-    Its deadline is on ``Books.clock_us``, which stands still while the ledger is paused.
-    ``agreed_us`` is None if an earlier chain recorded the agreement.
+    Its deadline is measured by ``Books.clock_us``, which stands still while the ledger is paused.
+    ``agreed_us`` is None if the trade was agreed on an earlier chain that this one continues.
     """
     security, cash = books.securities.get(deal.series), deal.payment
     _, agreed_on = books.matched.get(deal.id, (0, deal.accepted_on))
     unit = unit_of(security.terms) if security else deal.series
-    # The date that the plan gives a trade only fixes its coupons. It sets no earlier deadline.
+    # If the scenario computed the trade's price (``priced_on``), the trade's date only determines
+    # who gets the coupons, and is no deadline. Without a deadline, it is due on the day of
+    # agreement.
     stated = None if deal.priced_on else deal.due
     day = stated or (agreed_on if books.today else None)
     return Movement(
@@ -48,7 +52,7 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
 
 
 def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -> Movement:
-    """The row of a trade that is not agreed yet, and so is no obligation."""
+    """Return the row of a proposed trade. It is no obligation until the other side agrees."""
     sold = body.delivery.amount
     day = None if body in books.price_days else body.settlement_date or None
     deal = Trade(
@@ -59,12 +63,13 @@ def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -
 
 
 def leg_of(leg: tx.Leg) -> Leg:
-    """One side of a trade, in the form of the table."""
+    """Convert one leg of a trade (its cash or its delivery) to the table's own type."""
     return Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
 
 
 def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Movement]:
-    """Yields an obligation for each coupon, net of tax, that a trade's seller passes on."""
+    """Yield the *market claims* of a trade: the coupons, net of tax, that its seller received and
+    must pass on to the buyer."""
     for claim in income:
         currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax
         yield Movement(
@@ -91,7 +96,8 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: 
 
 
 def immediate(books: Books, kind: Kind, leg: Leg, requested_us: int | None = None) -> Movement:
-    """The row of cash, securities or metal that moves without any obligation."""
+    """Return the row of a direct movement of cash, securities or metal, such as a transfer. It
+    settles at once, so it is never an obligation."""
     target, asset = intern(leg.target), intern(leg.asset)
     security = books.securities.get(asset)
     return Movement(
@@ -107,7 +113,7 @@ def immediate(books: Books, kind: Kind, leg: Leg, requested_us: int | None = Non
 
 
 def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int | None) -> Movement:
-    """The row of a bid that buys ``face`` for ``cash``."""
+    """Return the row of a winning auction bid, which buys the face value ``face`` for ``cash``."""
     issuer, delivery = series.issuer_account, Leg("", bid.securities_account, series.id, face)
     return Movement(
         kind="allotment",
